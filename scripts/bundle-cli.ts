@@ -3,7 +3,7 @@ import { chmod, mkdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { build } from 'esbuild';
 import { PACKAGE_ROOT, PROGRAMS } from '../packages/service-kit/src/programs.ts';
-import { BUNDLE_OPTIONS, RELOCATE_PATHS } from './bundle/options.ts';
+import { BUNDLE_OPTIONS, RELOCATE_PATHS_PLUGIN } from './bundle/options.ts';
 
 /**
  * The output must parse on Node.js 18 and later, so that an old version prints our message instead of a syntax error.
@@ -25,7 +25,7 @@ async function bundle(file: string): Promise<void> {
       outfile: draft,
       target: TARGET,
       banner: { js: BANNER },
-      plugins: [RELOCATE_PATHS],
+      plugins: [RELOCATE_PATHS_PLUGIN],
       legalComments: 'eof',
     });
     await chmod(draft, 0o755);

@@ -2,12 +2,12 @@
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
-import { forwardingPages, writeForwardingPages } from '../packages/deploy/src/moved-pages.ts';
+import { buildForwardingPages, writeForwardingPages } from '../packages/deploy/src/moved-pages.ts';
 
 const root = path.dirname(import.meta.dirname);
 
 function removeForwardingPages(): void {
-  for (const page of forwardingPages().keys()) {
+  for (const page of buildForwardingPages().keys()) {
     const folder = path.join(root, path.dirname(page));
     rmSync(path.join(root, page), { force: true });
     if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);

@@ -3,10 +3,10 @@ import path from 'node:path';
 import { connectService } from '../packages/bus/src/index.ts';
 import type { ReplicaOptions } from '../packages/keyring/src/index.ts';
 import { moveToFolder, moveToStream } from '../packages/keyring/src/index.ts';
-import { retryStart, waitsForSetup } from '../packages/service-kit/src/retry-start.ts';
+import { retryStart, shouldWaitForSetup } from '../packages/service-kit/src/retry-start.ts';
 import { readKmsConfig } from '../services/crypto-kms/src/config.ts';
 import { loadRootKeys } from '../services/crypto-kms/src/keyring/configured-keys.ts';
-import { replicaOptionsOf } from '../services/crypto-kms/src/state/configured-state.ts';
+import { buildReplicaOptions } from '../services/crypto-kms/src/state/configured-state.ts';
 
 const usage = `node lib/kms-state.cjs COMMAND
 
@@ -54,9 +54,9 @@ async function run(command: Command): Promise<void> {
   const logger = { info: log, warn: log, error: log };
   const attempt = async (): Promise<void> => {
     await using bus = await connectService('crypto-kms', config, logger);
-    process.stdout.write(`${await command(replicaOptionsOf(config, roots, bus))}\n`);
+    process.stdout.write(`${await command(buildReplicaOptions(config, roots, bus))}\n`);
   };
-  await (waitsForSetup(process.env) ? retryStart(attempt, new Promise(() => {}), logger) : attempt());
+  await (shouldWaitForSetup(process.env) ? retryStart(attempt, new Promise(() => {}), logger) : attempt());
 }
 
 const command = findCommand(process.argv.slice(2));

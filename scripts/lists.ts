@@ -112,7 +112,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
 };
 
 /** The generated lists, by their path in the repository. */
-export const LISTS: Readonly<Record<string, () => Promise<string>>> = Object.fromEntries(
+export const GENERATED_LISTS: Readonly<Record<string, () => Promise<string>>> = Object.fromEntries(
   Object.entries(WRITERS).map(([file, write]) => [file, () => write(path.join(root, path.dirname(file)))]),
 );
 

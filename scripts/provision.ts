@@ -4,12 +4,12 @@ import { buffer } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
 import { connectBus, type StreamChange, type StreamSettings } from '../packages/bus/src/index.ts';
 import {
-  allBusRights,
+  buildMergerAclRules,
   ColonnadeError,
-  mergerAclRules,
+  getAllBusPermissions,
   ROOT_KEY_RULE,
 } from '../packages/contracts/src/index.ts';
-import { findIssuerFault, proveKey, publicKeyOf } from '../packages/identity/src/index.ts';
+import { createKeyProof, derivePublicKey, findIssuerProblem } from '../packages/identity/src/index.ts';
 import {
   filePath,
   oneOf,
@@ -171,7 +171,7 @@ function findMissingOptions(changes: readonly StreamChange[]): readonly string[]
 }
 
 function printNatsPermissions(): void {
-  const users = [...allBusRights()].map(([user, { publish, subscribe }]) => [
+  const users = [...getAllBusPermissions()].map(([user, { publish, subscribe }]) => [
     user,
     { publish: { allow: publish }, subscribe: { allow: subscribe } },
   ]);
@@ -208,7 +208,7 @@ async function readRootKey(): Promise<Buffer> {
 }
 
 async function printRootPublicKey(): Promise<void> {
-  process.stdout.write(`${publicKeyOf(await readRootKey())}\n`);
+  process.stdout.write(`${derivePublicKey(await readRootKey())}\n`);
 }
 
 async function printRootKeyProof(): Promise<void> {
@@ -218,7 +218,7 @@ async function printRootKeyProof(): Promise<void> {
       'bad_request',
       'specify the URL from SIGN_IN_FILE, for example: root-key-proof https://pillars.example',
     );
-  process.stdout.write(`${await proveKey(await readRootKey(), ROOT_KEY_RULE, url)}\n`);
+  process.stdout.write(`${await createKeyProof(await readRootKey(), ROOT_KEY_RULE, url)}\n`);
 }
 
 async function tryIssuers(): Promise<void> {
@@ -226,7 +226,7 @@ async function tryIssuers(): Promise<void> {
   if (issuers.length === 0)
     throw new ColonnadeError('bad_request', 'specify the issuer, for example: try-issuer https://id.example');
   for (const issuer of issuers) {
-    const problem = await findIssuerFault(issuer);
+    const problem = await findIssuerProblem(issuer);
     if (problem !== undefined) throw new ColonnadeError('unavailable', problem);
     process.stdout.write(`${issuer} works\n`);
   }
@@ -234,15 +234,17 @@ async function tryIssuers(): Promise<void> {
 
 function printMergerAcl(): void {
   const password = readRedisPassword();
-  process.stdout.write(`user pillar-merger ${mergerAclRules(password).join(' ')}\n`);
+  process.stdout.write(`user pillar-merger ${buildMergerAclRules(password).join(' ')}\n`);
 }
 
 async function printMongoRoles(): Promise<void> {
   const database = positionals[1];
   if (database === undefined)
     throw new ColonnadeError('bad_request', 'specify the database, for example: mongo-roles colonnade');
-  const { apiRole, mergerRole } = await import('../packages/estate-store/src/index.ts');
-  process.stdout.write(`${JSON.stringify([apiRole(database), mergerRole(database)], undefined, 2)}\n`);
+  const { buildApiRole, buildMergerRole } = await import('../packages/estate-store/src/index.ts');
+  process.stdout.write(
+    `${JSON.stringify([buildApiRole(database), buildMergerRole(database)], undefined, 2)}\n`,
+  );
 }
 
 const commands: Readonly<Record<string, () => Promise<void> | void>> = {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import manifest from '../package.json' with { type: 'json' };
-import { releaseNotes } from './release/notes.ts';
+import { extractReleaseNotes } from './release/notes.ts';
 
 const changelog = readFileSync(new URL('../CHANGELOG.md', import.meta.url), 'utf8');
-console.log(releaseNotes(changelog, manifest.version, process.argv[2] ?? ''));
+console.log(extractReleaseNotes(changelog, manifest.version, process.argv[2] ?? ''));

@@ -49,9 +49,9 @@ async function writeArchive(file: string, withRuntimes = false): Promise<void> {
 
 /** The check is imported on demand, because the container image is built without the tests. */
 async function check(): Promise<void> {
-  const { checkResults } = await import('./release/check-results.ts');
+  const { checkTestResults } = await import('./release/check-results.ts');
   const { checkNodePins } = await import('./release/check-node.ts');
-  const [warnings, { isComplete, lines }] = await Promise.all([checkNodePins(), checkResults(root)]);
+  const [warnings, { isComplete, lines }] = await Promise.all([checkNodePins(), checkTestResults(root)]);
   console.log(lines.join('\n'));
   for (const warning of warnings) console.error(`warning: ${warning}`);
   if (!isComplete) process.exitCode = 1;

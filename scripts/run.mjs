@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { resolveCache } from './bootstrap/cache.mjs';
 import { ensureDependencies } from './bootstrap/dependencies.mjs';
 import { ensureNode } from './bootstrap/node.mjs';
-import { installEnv } from './bootstrap/npm.mjs';
+import { buildInstallEnv } from './bootstrap/npm.mjs';
 import { runProgram } from './bootstrap/program.mjs';
 import { StepError } from './bootstrap/steps.mjs';
 
@@ -43,7 +43,7 @@ async function run(command, args) {
     throw new StepError(`"${command}" is not part of this version`, { where: program });
   }
   const cache = resolveCache(root, process.env);
-  const env = installEnv(cache, process.env);
+  const env = buildInstallEnv(cache, process.env);
   const node = await ensureNode(cache, env);
   await ensureDependencies(root, cache, node, env);
   return await runProgram(node, path.join(root, program), args, {

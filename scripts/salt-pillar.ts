@@ -12,7 +12,7 @@ const QUOTES = "'''";
  * Each module becomes a raw string, so the copy reads exactly like the original, and Python needn't load it as code
  * each time Salt reruns the file.
  */
-export function saltPillarText(): string {
+export function renderSaltPillar(): string {
   const file = path.join(import.meta.dirname, '..', SALT_PILLAR_FILE);
   const library = path.join(file, '..', '..', 'lib');
   const names = readdirSync(library)

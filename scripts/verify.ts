@@ -13,10 +13,10 @@ import { checkOpenApi } from './checks/openapi.ts';
 import { checkPackedLines } from './checks/packed-lines.ts';
 import { checkPython } from './checks/python.ts';
 import { checkReadmes } from './checks/readmes.ts';
-import { checkReference } from './checks/reference.ts';
+import { checkGeneratedFiles } from './checks/reference.ts';
 import { checkTestsRun } from './checks/tests-run.ts';
-import { trackedFiles } from './checks/tracked-files.ts';
-import { LISTS } from './lists.ts';
+import { listTrackedFiles } from './checks/tracked-files.ts';
+import { GENERATED_LISTS } from './lists.ts';
 import { REFERENCE_PAGES } from './reference/pages.ts';
 import { findVersionCopies } from './version-copies.ts';
 
@@ -37,26 +37,35 @@ const checks: Check[] = [
     '--no-progress',
     '--no-config-hints',
   ]),
-  { name: 'Python (ruff, mypy)', run: async () => checkPython(root, await trackedFiles(root)) },
-  { name: 'a README for every package and service', run: async () => checkReadmes(await trackedFiles(root)) },
-  { name: 'no import points upwards', run: async () => checkImports(root, await trackedFiles(root)) },
-  { name: 'no import cycles', run: async () => checkCycles(root, await trackedFiles(root)) },
-  { name: 'the lists of operations, routes and commands', run: () => checkReference(root, LISTS) },
+  { name: 'Python (ruff, mypy)', run: async () => checkPython(root, await listTrackedFiles(root)) },
+  {
+    name: 'a README for every package and service',
+    run: async () => checkReadmes(await listTrackedFiles(root)),
+  },
+  { name: 'no import points upwards', run: async () => checkImports(root, await listTrackedFiles(root)) },
+  { name: 'no import cycles', run: async () => checkCycles(root, await listTrackedFiles(root)) },
+  {
+    name: 'the lists of operations, routes and commands',
+    run: () => checkGeneratedFiles(root, GENERATED_LISTS),
+  },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
-  { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },
+  { name: 'the reference pages', run: () => checkGeneratedFiles(root, REFERENCE_PAGES) },
   {
     name: 'the copies of the version',
-    run: () => checkReference(root, findVersionCopies(root, manifest.version)),
+    run: () => checkGeneratedFiles(root, findVersionCopies(root, manifest.version)),
   },
-  { name: 'background work only as jobs', run: async () => checkLoops(root, await trackedFiles(root)) },
+  { name: 'background work only as jobs', run: async () => checkLoops(root, await listTrackedFiles(root)) },
   {
     name: 'only the pipeline writes the estate',
-    run: async () => checkEstateWrites(root, await trackedFiles(root)),
+    run: async () => checkEstateWrites(root, await listTrackedFiles(root)),
   },
-  { name: 'a script runs every test', run: async () => checkTestsRun(root, await trackedFiles(root)) },
-  { name: 'no packed lines', run: async () => checkPackedLines(root, await trackedFiles(root)) },
-  { name: 'links between pages', run: async () => checkLinks(root, await trackedFiles(root)) },
-  { name: 'no machine-specific paths', run: async () => checkMachinePaths(root, await trackedFiles(root)) },
+  { name: 'a script runs every test', run: async () => checkTestsRun(root, await listTrackedFiles(root)) },
+  { name: 'no packed lines', run: async () => checkPackedLines(root, await listTrackedFiles(root)) },
+  { name: 'links between pages', run: async () => checkLinks(root, await listTrackedFiles(root)) },
+  {
+    name: 'no machine-specific paths',
+    run: async () => checkMachinePaths(root, await listTrackedFiles(root)),
+  },
 ];
 
 /** Runs a workspace tool with this Node.js. If the tool fails, its output is the problem report. */

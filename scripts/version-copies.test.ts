@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { findVersionCopies, withVersion } from './version-copies.ts';
+import { findVersionCopies, replaceVersion } from './version-copies.ts';
 
 test('examples follow the version, while statements about a release keep theirs', () => {
   const page = (version: string) => `npm install ./colonnade-${version}.tgz
@@ -9,8 +9,8 @@ $ colonnade --version
 ${version}
 pillar-api     ${version}, since today
 pillar-api 0.1.0 was measured at version 0.1.0.`;
-  assert.equal(withVersion(page('0.1.0'), '1.0.0-rc.1'), page('1.0.0-rc.1'));
-  assert.equal(withVersion(page('1.0.0-rc.1'), '1.0.0'), page('1.0.0'));
+  assert.equal(replaceVersion(page('0.1.0'), '1.0.0-rc.1'), page('1.0.0-rc.1'));
+  assert.equal(replaceVersion(page('1.0.0-rc.1'), '1.0.0'), page('1.0.0'));
 });
 
 test('the Salt package and the Kubernetes manifests follow the version', () => {

@@ -25,7 +25,7 @@ const VERSION_COPY = new RegExp(
   'gmu',
 );
 
-export function withVersion(text: string, version: string): string {
+export function replaceVersion(text: string, version: string): string {
   return text.replace(VERSION_COPY, (_, prefix: string) => prefix + version);
 }
 
@@ -34,7 +34,7 @@ export function findVersionCopies(root: string, version: string): Record<string,
   const copies: Record<string, () => string> = {};
   for (const file of globSync(FILES, { cwd: root })) {
     const text = readFileSync(path.join(root, file), 'utf8');
-    if (text.match(VERSION_COPY)) copies[file] = () => withVersion(text, version);
+    if (text.match(VERSION_COPY)) copies[file] = () => replaceVersion(text, version);
   }
   return copies;
 }

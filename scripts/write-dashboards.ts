@@ -1,13 +1,13 @@
 // Writes the Grafana dashboards and the health alert rules in infra/monitoring.
 import { readFile, writeFile } from 'node:fs/promises';
 import { withHealthAlerts } from './dashboards/alerts.ts';
-import { dashboardText } from './dashboards/grafana.ts';
+import { renderDashboard } from './dashboards/grafana.ts';
 import { DASHBOARDS } from './dashboards/panels.ts';
 
 for (const [name, panels] of Object.entries(DASHBOARDS)) {
   await writeFile(
     new URL(`../infra/monitoring/${name}.generated.json`, import.meta.url),
-    dashboardText(name, panels),
+    renderDashboard(name, panels),
   );
 }
 

@@ -1,7 +1,7 @@
 // Writes the lists of operations, routes and commands from their folders.
 import { writeFileSync } from 'node:fs';
-import { LISTS } from './lists.ts';
+import { GENERATED_LISTS } from './lists.ts';
 
-for (const [file, render] of Object.entries(LISTS)) {
+for (const [file, render] of Object.entries(GENERATED_LISTS)) {
   writeFileSync(new URL(`../${file}`, import.meta.url), await render());
 }

@@ -1,18 +1,18 @@
 // The runner behind `npm test`, `test:long` and `test:soak`.
 import path from 'node:path';
 import process from 'node:process';
-import { toolsCache } from '@colonnade/embedded/servers';
+import { getToolsCacheDir } from '@colonnade/embedded/servers';
 import { ensureBundle } from '../scripts/bootstrap/bundle.mjs';
 import { bundleLibraries } from './runner/bundle-libraries.ts';
 import { prepareServers } from './runner/prepare-servers.ts';
-import { prepareSlow } from './runner/prepare-slow.ts';
+import { startBackgroundBuilds } from './runner/prepare-slow.ts';
 import { runSuite } from './runner/run-suite.ts';
-import { shareMongo } from './runner/share-mongo.ts';
+import { startSharedMongo } from './runner/share-mongo.ts';
 
 const root = path.dirname(import.meta.dirname);
 
 // Hundreds of processes load the same modules, so cache the stripped and compiled code.
-process.env.NODE_COMPILE_CACHE ??= path.join(toolsCache(process.env), 'compiled');
+process.env.NODE_COMPILE_CACHE ??= path.join(getToolsCacheDir(process.env), 'compiled');
 // Let Python cache bytecode too. Many container images disable that, which makes every Salt start recompile hundreds of
 // modules.
 delete process.env.PYTHONDONTWRITEBYTECODE;
@@ -24,7 +24,7 @@ await runSuite(root, {
     // The tests start the programs as they are shipped, which is also several times faster.
     await Promise.all([prepareServers(report), ensureBundle(), bundleLibraries(root)]);
     process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
-    return prepareSlow(root, files, report);
+    return startBackgroundBuilds(root, files, report);
   },
-  share: (files, report) => shareMongo(root, files, report),
+  share: (files, report) => startSharedMongo(root, files, report),
 });

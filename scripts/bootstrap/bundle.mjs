@@ -8,8 +8,8 @@ import { resolveCache } from './cache.mjs';
 import { ensureDependencies } from './dependencies.mjs';
 import { withLock } from './lock.mjs';
 import { ensureNode } from './node.mjs';
-import { installEnv, runInstaller } from './npm.mjs';
-import { StepError, step } from './steps.mjs';
+import { buildInstallEnv, runInstaller } from './npm.mjs';
+import { runStep, StepError } from './steps.mjs';
 
 const root = path.resolve(fileURLToPath(import.meta.url), '..', '..', '..');
 const bundle = path.join(root, 'lib', 'colonnade.cjs');
@@ -24,7 +24,7 @@ async function prepare() {
     throw new StepError('Colonnade does not run natively on Windows', { fix: 'Use WSL 2, Linux or macOS.' });
   }
   const cache = resolveCache(root, process.env);
-  const env = installEnv(cache, process.env);
+  const env = buildInstallEnv(cache, process.env);
   const node = await ensureNode(cache, env);
   const result = { node, cache, program: bundle };
   // The published package has bundles but no sources.
@@ -35,7 +35,7 @@ async function prepare() {
   if (await isCurrent()) return result;
   await withLock(path.join(root, '.colonnade', 'bundle.lock'), async () => {
     if (await isCurrent()) return;
-    await step('building the bundles', () => runInstaller([node, bundler], { cwd: root, env }));
+    await runStep('building the bundles', () => runInstaller([node, bundler], { cwd: root, env }));
   });
   return result;
 }

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { installOnce } from './cache.mjs';
 import { withLock } from './lock.mjs';
 import { npmInstall, runInstaller } from './npm.mjs';
-import { step } from './steps.mjs';
+import { runStep } from './steps.mjs';
 
 const pnpmVersion = '12.21.0';
 const pnpmIntegrity =
@@ -27,7 +27,7 @@ export async function ensureDependencies(root, cache, node, env) {
   await withLock(path.join(root, '.colonnade', 'install.lock'), async () => {
     if (await isCurrent()) return;
     const pnpm = await ensurePnpm(cache, env);
-    await step('installing the workspace packages', () =>
+    await runStep('installing the workspace packages', () =>
       runInstaller([node, pnpm, 'install', '--frozen-lockfile', '--reporter=append-only'], {
         cwd: root,
         env: { ...env, PATH: `${path.dirname(node)}${path.delimiter}${env.PATH ?? ''}`, CI: 'true' },
@@ -49,7 +49,7 @@ async function ensurePnpm(cache, env) {
   if (existsSync(script)) return script;
   await withLock(`${dir}.lock`, async () => {
     if (existsSync(script)) return;
-    await step(`pnpm ${pnpmVersion} from npm`, () =>
+    await runStep(`pnpm ${pnpmVersion} from npm`, () =>
       installOnce(dir, (partial) =>
         npmInstall(partial, { name: 'pnpm', version: pnpmVersion, integrity: pnpmIntegrity }, env),
       ),

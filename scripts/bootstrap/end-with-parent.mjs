@@ -1,5 +1,5 @@
 // Preloaded into programs and test processes so that they exit with their parent instead of running on unnoticed.
 import process from 'node:process';
-import { whenParentEnds } from './parent.mjs';
+import { onParentExit } from './parent.mjs';
 
-whenParentEnds(() => process.kill(process.pid, 'SIGTERM'));
+onParentExit(() => process.kill(process.pid, 'SIGTERM'));

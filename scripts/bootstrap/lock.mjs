@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { report } from './steps.mjs';
+import { printProgress } from './steps.mjs';
 
 /** Longer than any install. A timeout is needed because we can't check whether an owner on another host is alive. */
 const remoteLockTimeoutMs = 20 * 60_000;
@@ -25,7 +25,7 @@ export async function withLock(file, work) {
   let hasReported = false;
   while (!(await tryAcquire(file, ownerId))) {
     if (await removeStaleLock(file)) continue;
-    if (!hasReported) report(`waiting for another run to finish installing (lock ${file})`);
+    if (!hasReported) printProgress(`waiting for another run to finish installing (lock ${file})`);
     hasReported = true;
     await delay(200);
   }

@@ -8,7 +8,7 @@ import { installOnce } from './cache.mjs';
 import { withLock } from './lock.mjs';
 import { NODE_PACKAGES } from './node-packages.mjs';
 import { npmInstall } from './npm.mjs';
-import { StepError, step } from './steps.mjs';
+import { runStep, StepError } from './steps.mjs';
 
 /** The first LTS release line that runs TypeScript without a flag. */
 const requiredMajor = 24;
@@ -37,7 +37,7 @@ export async function ensureNode(cache, env) {
   if (existsSync(binary)) return binary;
   await withLock(`${dir}.lock`, async () => {
     if (existsSync(binary)) return;
-    await step(
+    await runStep(
       `Node.js ${nodePackage.version} from npm, packed by a third party (this is ${process.version})`,
       () => installOnce(dir, (partial) => installNode(partial, nodePackage, env, fix)),
     );

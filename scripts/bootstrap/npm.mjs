@@ -17,7 +17,7 @@ const timeoutMs = 15 * 60_000;
  * @param {NodeJS.ProcessEnv} env
  * @returns {NodeJS.ProcessEnv}
  */
-export function installEnv(cache, env) {
+export function buildInstallEnv(cache, env) {
   const home = os.homedir();
   const result = { ...env };
   // The npm that started us set these for its own project, so they must not reach the npm that we start.

@@ -8,7 +8,7 @@ const parent = process.ppid;
  * Calls `callback` once, within a second after the parent process exits.
  * @param {() => void} callback
  */
-export function whenParentEnds(callback) {
+export function onParentExit(callback) {
   const timer = setInterval(() => {
     if (process.ppid === parent) return;
     clearInterval(timer);

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import os from 'node:os';
 import process from 'node:process';
-import { whenParentEnds } from './parent.mjs';
+import { onParentExit } from './parent.mjs';
 
 /** @type {NodeJS.Signals[]} */
 const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
@@ -29,7 +29,7 @@ export async function runProgram(node, program, args, env) {
       });
     }
     // Watch the parent only if it is npm. A shell may exit and leave us running on purpose.
-    if (env.npm_lifecycle_event) whenParentEnds(() => child.kill('SIGTERM'));
+    if (env.npm_lifecycle_event) onParentExit(() => child.kill('SIGTERM'));
     child.on('error', reject);
     child.on('exit', (code, signal) => {
       resolve(code ?? 128 + (os.constants.signals[/** @type {NodeJS.Signals} */ (signal)] ?? 0));

@@ -27,7 +27,7 @@ export class StepError extends Error {
 }
 
 /** @param {string} text */
-export function report(text) {
+export function printProgress(text) {
   process.stderr.write(`colonnade: ${text}\n`);
 }
 
@@ -38,14 +38,14 @@ export function report(text) {
  * @param {() => Promise<T>} work
  * @returns {Promise<T>}
  */
-export async function step(text, work) {
+export async function runStep(text, work) {
   const start = Date.now();
   const formatElapsed = () => ((Date.now() - start) / 1000).toFixed(1);
-  report(`${text} ...`);
-  const progressTimer = setInterval(() => report(`${text} ... ${formatElapsed()} s`), 10_000);
+  printProgress(`${text} ...`);
+  const progressTimer = setInterval(() => printProgress(`${text} ... ${formatElapsed()} s`), 10_000);
   try {
     const result = await work();
-    report(`${text}: done in ${formatElapsed()} s`);
+    printProgress(`${text}: done in ${formatElapsed()} s`);
     return result;
   } finally {
     clearInterval(progressTimer);

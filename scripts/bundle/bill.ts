@@ -1,12 +1,12 @@
 import manifest from '../../package.json' with { type: 'json' };
-import type { Package } from './packages.ts';
+import type { BundledPackage } from './packages.ts';
 
 /**
  * Builds the CycloneDX bill of materials. It can't come from the lockfile, which also lists packages that aren't
  * bundled. It has no timestamp or serial number, because `deploy` restarts every service when any file in the package
  * changes.
  */
-export function billOf(packages: readonly Package[]): string {
+export function buildSbom(packages: readonly BundledPackage[]): string {
   const rootComponent = toComponent(manifest, 'application');
   const components = packages.map((pkg) => toComponent(pkg, 'library'));
   const sbom = {
@@ -22,7 +22,10 @@ export function billOf(packages: readonly Package[]): string {
   return `${JSON.stringify(sbom, undefined, 2)}\n`;
 }
 
-function toComponent({ name, version, license }: Omit<Package, 'folder'>, type: 'application' | 'library') {
+function toComponent(
+  { name, version, license }: Omit<BundledPackage, 'folder'>,
+  type: 'application' | 'library',
+) {
   const purl = `pkg:npm/${name.replace('@', '%40')}@${encodeURIComponent(version)}`;
   // In old packages, `license` is an object or missing.
   const licenses = typeof license === 'string' ? [{ expression: license }] : [];

@@ -21,7 +21,7 @@ async function findDefinitions(): Promise<Map<string, string | undefined>> {
   return definitions;
 }
 
-export const DIRECT_IMPORTS: Plugin = {
+export const DIRECT_IMPORTS_PLUGIN: Plugin = {
   name: 'direct imports',
   async setup({ onResolve, onLoad }) {
     const definitions = await findDefinitions();

@@ -8,11 +8,11 @@ import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { buildConsole } from '../../packages/console/src/build.ts';
 import { PACKAGE_ROOT, PROGRAMS } from '../../packages/service-kit/src/programs.ts';
 import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
-import { billOf } from './bill.ts';
-import { DIRECT_IMPORTS } from './direct-imports.ts';
-import { licencesOf } from './licences.ts';
-import { BUNDLE_OPTIONS, ENGLISH_ONLY, RELOCATE_PATHS, wrapForWarmStart } from './options.ts';
-import { distinct, packagesIn } from './packages.ts';
+import { buildSbom } from './bill.ts';
+import { DIRECT_IMPORTS_PLUGIN } from './direct-imports.ts';
+import { formatLicenses } from './licences.ts';
+import { BUNDLE_OPTIONS, ENGLISH_ONLY_PLUGIN, RELOCATE_PATHS_PLUGIN, wrapForWarmStart } from './options.ts';
+import { dedupePackages, listBundledPackages } from './packages.ts';
 import { WORKERS } from './workers.ts';
 
 const LIB = path.join(PACKAGE_ROOT, 'lib');
@@ -33,7 +33,7 @@ const LOAD_ON_DEMAND_PLUGIN: Plugin = {
   },
 };
 
-const PLUGINS = [DIRECT_IMPORTS, RELOCATE_PATHS, ENGLISH_ONLY, LOAD_ON_DEMAND_PLUGIN];
+const PLUGINS = [DIRECT_IMPORTS_PLUGIN, RELOCATE_PATHS_PLUGIN, ENGLISH_ONLY_PLUGIN, LOAD_ON_DEMAND_PLUGIN];
 
 type File = readonly [name: string, content: string | Uint8Array];
 
@@ -62,7 +62,7 @@ async function bundle(entryPoints: Record<string, string>, overrides: BuildOptio
       [`${name}.cjs`, launcher],
     ];
   });
-  return { files, packages: packagesIn(metafile, PACKAGE_ROOT) };
+  return { files, packages: listBundledPackages(metafile, PACKAGE_ROOT) };
 }
 
 /** Replaces the files one at a time and atomically, so that a program starting meanwhile never sees a partial file. */
@@ -87,16 +87,16 @@ const bundles = await Promise.all([
   bundle(Object.fromEntries(libraries), { plugins: [], keepNames: true }),
 ]);
 const webConsole = await buildConsole();
-const packages = distinct([
+const packages = dedupePackages([
   ...bundles.flatMap((result) => result.packages),
-  ...packagesIn(webConsole.metafile, webConsole.dir),
+  ...listBundledPackages(webConsole.metafile, webConsole.dir),
 ]);
 await writeLib([
   ['warm-start.cjs', await readFile(path.join(import.meta.dirname, 'warm-start.cjs'))],
   ...bundles.flatMap(({ files }) => files),
   ...webConsole.files.map(({ name, bytes }): File => [`console/${name}`, bytes]),
-  ['bom.cdx.json', billOf(packages)],
-  [STAMP_FILE, licencesOf(packages)],
+  ['bom.cdx.json', buildSbom(packages)],
+  [STAMP_FILE, formatLicenses(packages)],
 ]);
 // Backdate the mark so that a source saved during the build counts as newer.
 await utimes(path.join(LIB, STAMP_FILE), startedAt, startedAt);

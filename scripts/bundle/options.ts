@@ -31,7 +31,7 @@ export const BUNDLE_OPTIONS = {
 } satisfies BuildOptions;
 
 /** Drops the dozens of zod locales that Colonnade doesn't use. */
-export const ENGLISH_ONLY: Plugin = {
+export const ENGLISH_ONLY_PLUGIN: Plugin = {
   name: 'English only',
   setup({ onLoad }) {
     onLoad({ filter: /zod\/v4\/locales\/index\.js$/ }, () => ({
@@ -41,7 +41,7 @@ export const ENGLISH_ONLY: Plugin = {
 };
 
 /** Lets a bundle in `lib/` find the files next to its sources, as well as the bundles of its worker threads. */
-export const RELOCATE_PATHS: Plugin = {
+export const RELOCATE_PATHS_PLUGIN: Plugin = {
   name: 'beside the sources',
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/, namespace: 'file' }, async ({ path: file }) => {

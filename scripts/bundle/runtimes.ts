@@ -6,11 +6,11 @@ import { hashFile } from '../../packages/deploy/src/hash-file.ts';
 import { packRuntime } from '../../packages/deploy/src/shipped/build.ts';
 import {
   ARCHITECTURES,
-  archiveNameOf,
-  nodePackageOf,
-  type Pin,
-  SHIPPED,
-  versionOf,
+  getNodePackage,
+  getPinnedVersion,
+  getRuntimeArchiveName,
+  type PinnedProgram,
+  SHIPPED_PROGRAMS,
 } from '../../packages/deploy/src/shipped/pins.ts';
 import { NATS_MODULE } from '../../packages/embedded/src/servers/index.ts';
 
@@ -21,22 +21,22 @@ import { NATS_MODULE } from '../../packages/embedded/src/servers/index.ts';
 export async function writeRuntimes(sbomFile: string): Promise<string[]> {
   const sbom = JSON.parse(readFileSync(sbomFile, 'utf8'));
   for (const arch of ARCHITECTURES) {
-    const name = archiveNameOf(manifest.version, arch);
+    const name = getRuntimeArchiveName(manifest.version, arch);
     const archive = path.join(path.dirname(sbomFile), name);
-    const pins = SHIPPED.map((program) => ({ name: program, arch }));
+    const pins = SHIPPED_PROGRAMS.map((program) => ({ name: program, arch }));
     await packRuntime(archive, pins, console.error);
     const hashes = [{ alg: 'SHA-256', content: await hashFile(archive) }];
     sbom.components.push({ type: 'file', 'bom-ref': name, name, hashes, components: pins.map(toComponent) });
   }
   writeFileSync(sbomFile, `${JSON.stringify(sbom, undefined, 2)}\n`);
-  return ARCHITECTURES.map((arch) => archiveNameOf(manifest.version, arch));
+  return ARCHITECTURES.map((arch) => getRuntimeArchiveName(manifest.version, arch));
 }
 
-function toComponent(pin: Pin) {
-  const version = versionOf(pin);
+function toComponent(pin: PinnedProgram) {
+  const version = getPinnedVersion(pin);
   const [purl, expression] =
     pin.name === 'node'
-      ? [`pkg:npm/${nodePackageOf(pin.arch).name}@${version}`, 'MIT']
+      ? [`pkg:npm/${getNodePackage(pin.arch).name}@${version}`, 'MIT']
       : [`pkg:golang/${NATS_MODULE.path}@v${version}`, 'Apache-2.0'];
   return { type: 'application', name: pin.name, version, purl, licenses: [{ expression }] };
 }

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { relativeImports } from './relative-imports.ts';
+import { listRelativeImports } from './relative-imports.ts';
 
 /** The source files of a package or service must have no import cycles, even type-only ones. */
 const ACYCLIC = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?$/u;
@@ -9,7 +9,7 @@ const ACYCLIC = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?
 export async function checkCycles(root: string, files: readonly string[]): Promise<string[]> {
   const imports = new Map<string, Set<string>>();
   for (const file of files.filter((candidate) => ACYCLIC.test(candidate))) {
-    imports.set(file, new Set(relativeImports(file, await readFile(path.join(root, file), 'utf8'))));
+    imports.set(file, new Set(listRelativeImports(file, await readFile(path.join(root, file), 'utf8'))));
   }
   const cycles: string[] = [];
   const finished = new Set<string>();

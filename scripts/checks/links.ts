@@ -23,7 +23,7 @@ export async function checkLinks(root: string, files: readonly string[]): Promis
     const target = to === '' ? file : path.posix.join(folder, to).replace(/\/$/u, '');
     if (!knownFiles.has(target) && !folders.has(target)) return [`${file}: ${link}: no such file`];
     const page = pages.get(target);
-    const hasHeading = heading === undefined || page === undefined || anchorsOf(page).has(heading);
+    const hasHeading = heading === undefined || page === undefined || listHeadingAnchors(page).has(heading);
     return hasHeading ? [] : [`${file}: ${link}: no such heading`];
   };
   const deadLinks = [...pages].flatMap(([file, text]) =>
@@ -45,7 +45,7 @@ function listParentFolders(file: string): string[] {
 }
 
 /** Returns the anchors that GitHub generates for a page's headings. */
-export function anchorsOf(text: string): ReadonlySet<string> {
+export function listHeadingAnchors(text: string): ReadonlySet<string> {
   return new Set(
     Array.from(text.matchAll(/^#+ (.*)$/gmu), ([, title = '']) =>
       title

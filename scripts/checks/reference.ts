@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
 /** Finds generated files that are out of date. */
-export async function checkReference(
+export async function checkGeneratedFiles(
   root: string,
   files: Readonly<Record<string, () => string | Promise<string>>>,
 ): Promise<string[]> {

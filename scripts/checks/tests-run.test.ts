@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fixtureTree, SOAK_SWITCH, testFile } from '../../test/runner/fixture-tree.ts';
+import { buildTestSource, createFixtureTree, SOAK_SWITCH } from '../../test/runner/fixture-tree.ts';
 import { selectFiles } from '../../test/runner/select-files.ts';
 import { skipWithoutPrograms } from '../../test/support/programs.ts';
 import { checkTestsRun } from './tests-run.ts';
@@ -11,11 +11,11 @@ const PYTHON = 'class Some(TestCase):\n    def test_one(self):\n        pass\n';
 
 test('finds every kind of test that no script runs', { skip }, async () => {
   const overlooked = {
-    'docs/elsewhere.test.ts': testFile(),
+    'docs/elsewhere.test.ts': buildTestSource(),
     'test/other.spec.ts': '',
     'test/other.test.mjs': '',
-    'test/misnamed.tests.ts': testFile(),
-    'test/only-types.ts': testFile(),
+    'test/misnamed.tests.ts': buildTestSource(),
+    'test/only-types.ts': buildTestSource(),
     'test/commented.ts': "soakTest('a variation', () => {});",
     'test/property.ts': 'fc.assert(property);',
     'test/python/test_forgotten.py': PYTHON,
@@ -31,12 +31,12 @@ test('finds every kind of test that no script runs', { skip }, async () => {
       "run('test_listed');",
     ].join('\n'),
     'test/steps.ts': `await import(\`./parts/\${name}\`);`,
-    'test/parts/one.ts': testFile(),
+    'test/parts/one.ts': buildTestSource(),
     'test/python/test_listed.py': PYTHON,
     'test/python/support.py': 'def start():\n    pass\n',
     'test/runner.ts': "import { run } from 'node:test';",
   };
-  await using tree = await fixtureTree(files);
+  await using tree = await createFixtureTree(files);
   const problems = await checkTestsRun(tree.root, Object.keys(files));
   assert.deepEqual(
     problems.map((problem) => problem.split(':')[0]),
@@ -52,7 +52,7 @@ test('a soak test in a helper fails the check until a test file imports it, and 
     'test/switch.ts': SOAK_SWITCH,
     'test/steps.ts': "import './switch.ts';\nsoakTest('a variation', () => {});",
   };
-  await using tree = await fixtureTree(files);
+  await using tree = await createFixtureTree(files);
   const check = () => checkTestsRun(tree.root, Object.keys(files));
   assert.match((await check()).join(), /^test\/steps\.ts: no test file imports these tests/u);
   await tree.write({ 'test/a.test.ts': "import './steps.ts';" });

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { readModules } from '../../test/runner/modules.ts';
+import { createModuleGraph } from '../../test/runner/modules.ts';
 import { SUITES } from '../../test/runner/options.ts';
 import { selectFiles, TEST_FOLDERS } from '../../test/runner/select-files.ts';
 
@@ -17,7 +17,7 @@ const PYTHON_TEST = /^\s*(?:async )?def test/mu;
  * runs at full size.
  */
 export async function checkTestsRun(root: string, files: readonly string[]): Promise<string[]> {
-  const modules = readModules(root);
+  const modules = createModuleGraph(root);
   const selections = await Promise.all(SUITES.map((suite) => selectFiles(root, { suite, paths: [] })));
   const loaded = new Set(modules.loadedBy([...selections.flat(), SHARED_PROCESS]));
 

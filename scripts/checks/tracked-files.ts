@@ -4,7 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 
 /** Lists tracked files and untracked files that aren't ignored, relative to the checkout. */
-export async function trackedFiles(root: string): Promise<string[]> {
+export async function listTrackedFiles(root: string): Promise<string[]> {
   const { stdout } = await promisify(execFile)(
     'git',
     ['ls-files', '-z', '--cached', '--others', '--exclude-standard'],

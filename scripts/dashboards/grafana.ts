@@ -17,7 +17,7 @@ const datasource = { type: 'prometheus', uid: '$datasource' };
 const COLUMNS = 24;
 
 /** Charts a counter's rate per second, with one line for each value of a label. */
-export function rate(title: string, counter: string, groupBy: string): Panel {
+export function buildRatePanel(title: string, counter: string, groupBy: string): Panel {
   return {
     title,
     unit: 'ops',
@@ -27,18 +27,18 @@ export function rate(title: string, counter: string, groupBy: string): Panel {
 }
 
 /** Charts the 99th percentile of a histogram in seconds, with one line for each value of a label. */
-export function p99(title: string, histogram: string, groupBy: string): Panel {
+export function buildP99Panel(title: string, histogram: string, groupBy: string): Panel {
   const expr = `histogram_quantile(0.99, sum by (le, ${groupBy}) (rate(${histogram}_bucket[$__rate_interval])))`;
   return { title: `${title}, p99`, unit: 's', by: groupBy, expr };
 }
 
 /** Charts a gauge's maximum across replicas, with one line for each value of a label. */
-export function highest(title: string, gauge: string, groupBy: string, unit: string): Panel {
+export function buildMaxPanel(title: string, gauge: string, groupBy: string, unit: string): Panel {
   return { title, unit, by: groupBy, expr: `max by (${groupBy}) (${gauge})` };
 }
 
 /** Builds the JSON file that Grafana imports. */
-export function dashboardText(name: string, panels: readonly Panel[]): string {
+export function renderDashboard(name: string, panels: readonly Panel[]): string {
   const dashboard = {
     uid: `colonnade-${name}`,
     title: `Colonnade: ${name}`,

@@ -1,4 +1,4 @@
-import { highest, type Panel, p99, rate } from './grafana.ts';
+import { buildMaxPanel, buildP99Panel, buildRatePanel, type Panel } from './grafana.ts';
 
 const JOB_SELECTOR = '{job=~"colonnade.*"}';
 
@@ -50,23 +50,23 @@ const HEALTH_PANELS: readonly Panel[] = [
 const EVENT_PANELS: readonly Panel[] = [
   {
     row: 'Events by service',
-    ...rate('Published', 'colonnade_api_events_published_total', 'publisher'),
+    ...buildRatePanel('Published', 'colonnade_api_events_published_total', 'publisher'),
     description: 'Events that were stored, without duplicates.',
   },
   {
-    ...rate('Refused', 'colonnade_api_events_refused_total', 'publisher'),
+    ...buildRatePanel('Refused', 'colonnade_api_events_refused_total', 'publisher'),
     description: 'Events that were refused over HTTP or NATS, including dropped plain publishes.',
   },
-  rate('Refused, by reason', 'colonnade_api_events_refused_total', 'reason'),
+  buildRatePanel('Refused, by reason', 'colonnade_api_events_refused_total', 'reason'),
   {
-    ...rate('Delivered', 'colonnade_api_events_delivered_total', 'subscriber'),
+    ...buildRatePanel('Delivered', 'colonnade_api_events_delivered_total', 'subscriber'),
     description: "Events that reached the subscriber's inbox.",
   },
   {
-    ...rate('Dead letters', 'colonnade_api_events_dead_total', 'subscriber'),
+    ...buildRatePanel('Dead letters', 'colonnade_api_events_dead_total', 'subscriber'),
     description: 'Events that the subscriber did not acknowledge in any attempt.',
   },
-  highest('Inbox usage', 'colonnade_health_used_ratio{check="inbox"}', 'about', 'percentunit'),
+  buildMaxPanel('Inbox usage', 'colonnade_health_used_ratio{check="inbox"}', 'about', 'percentunit'),
 ].map((chart) => ({ noValue: 'None', ...chart }));
 
 /** The charts of each dashboard, laid out three per row. */
@@ -76,22 +76,37 @@ export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
     ...EVENT_PANELS,
     {
       row: 'Pillars, audit and expirations',
-      ...rate('Merges', 'colonnade_merger_requests_total{code="ok"}', 'instance'),
+      ...buildRatePanel('Merges', 'colonnade_merger_requests_total{code="ok"}', 'instance'),
     },
-    rate('Merges refused or failed', 'colonnade_merger_requests_total{code!="ok"}', 'code'),
-    p99('Merge duration', 'colonnade_merger_request_seconds', 'instance'),
-    rate('HTTP requests', 'colonnade_api_http_requests_total', 'status'),
-    highest('Age of the oldest unpublished event', 'colonnade_api_outbox_oldest_age_seconds', 'service', 's'),
-    rate('Generations', 'colonnade_generations_total', 'status'),
-    highest('Audit backlog, share of limit', 'colonnade_audit_sink_backlog_ratio', 'backend', 'percentunit'),
-    highest('Pending audit records', 'colonnade_audit_sink_lag', 'backend', 'short'),
-    highest('Certificates expire in', 'colonnade_tls_certificate_expiry_seconds - time()', 'ingresstls', 's'),
+    buildRatePanel('Merges refused or failed', 'colonnade_merger_requests_total{code!="ok"}', 'code'),
+    buildP99Panel('Merge duration', 'colonnade_merger_request_seconds', 'instance'),
+    buildRatePanel('HTTP requests', 'colonnade_api_http_requests_total', 'status'),
+    buildMaxPanel(
+      'Age of the oldest unpublished event',
+      'colonnade_api_outbox_oldest_age_seconds',
+      'service',
+      's',
+    ),
+    buildRatePanel('Generations', 'colonnade_generations_total', 'status'),
+    buildMaxPanel(
+      'Audit backlog, share of limit',
+      'colonnade_audit_sink_backlog_ratio',
+      'backend',
+      'percentunit',
+    ),
+    buildMaxPanel('Pending audit records', 'colonnade_audit_sink_lag', 'backend', 'short'),
+    buildMaxPanel(
+      'Certificates expire in',
+      'colonnade_tls_certificate_expiry_seconds - time()',
+      'ingresstls',
+      's',
+    ),
     {
-      ...highest('Tokens expire in', 'colonnade_api_token_expiry_seconds - time()', 'token', 's'),
+      ...buildMaxPanel('Tokens expire in', 'colonnade_api_token_expiry_seconds - time()', 'token', 's'),
       noValue: 'None within 14 days',
     },
-    highest('Stream, inbox and disk usage', 'colonnade_health_used_ratio', 'about', 'percentunit'),
-    highest(
+    buildMaxPanel('Stream, inbox and disk usage', 'colonnade_health_used_ratio', 'about', 'percentunit'),
+    buildMaxPanel(
       'Time until internal certificates, tokens and the backup expire',
       'colonnade_health_expiry_seconds - time()',
       'about',
@@ -99,20 +114,27 @@ export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
     ),
   ],
   services: [
-    { ...rate('Processor', `process_cpu_seconds_total${JOB_SELECTOR}`, 'service'), unit: 'percentunit' },
-    highest('Memory', `process_resident_memory_bytes${JOB_SELECTOR}`, 'service', 'bytes'),
-    highest('Event loop lag, p99', `nodejs_eventloop_lag_p99_seconds${JOB_SELECTOR}`, 'service', 's'),
-    p99('pillar-api: requests', 'colonnade_api_http_request_seconds', 'route'),
-    p99('pillar-merger: store reads', 'colonnade_merger_estate_read_seconds', 'instance'),
-    rate('pillar-merger: cache misses', 'colonnade_merger_estate_pieces_total', 'instance'),
-    rate('crypto-kms: requests', 'colonnade_kms_requests_total', 'code'),
-    p99('crypto-kms: requests', 'colonnade_kms_request_seconds', 'endpoint'),
-    highest('crypto-kms: encryptions per key', 'colonnade_kms_key_encryptions', 'kid', 'short'),
-    p99('Time to store an audit record in NATS', 'colonnade_audit_store_seconds', 'service'),
-    p99('audit-sink: delay from stream to backend', 'colonnade_audit_sink_delay_seconds', 'backend'),
-    rate('audit-sink: records', 'colonnade_audit_sink_events_total', 'outcome'),
-    rate('hook-runner: hooks', 'colonnade_hooks_total', 'status'),
-    p99('hook-runner: generation steps', 'colonnade_generation_step_seconds', 'step'),
-    rate('tls-rotator: passes', 'colonnade_tls_passes_total', 'outcome'),
+    {
+      ...buildRatePanel('Processor', `process_cpu_seconds_total${JOB_SELECTOR}`, 'service'),
+      unit: 'percentunit',
+    },
+    buildMaxPanel('Memory', `process_resident_memory_bytes${JOB_SELECTOR}`, 'service', 'bytes'),
+    buildMaxPanel('Event loop lag, p99', `nodejs_eventloop_lag_p99_seconds${JOB_SELECTOR}`, 'service', 's'),
+    buildP99Panel('pillar-api: requests', 'colonnade_api_http_request_seconds', 'route'),
+    buildP99Panel('pillar-merger: store reads', 'colonnade_merger_estate_read_seconds', 'instance'),
+    buildRatePanel('pillar-merger: cache misses', 'colonnade_merger_estate_pieces_total', 'instance'),
+    buildRatePanel('crypto-kms: requests', 'colonnade_kms_requests_total', 'code'),
+    buildP99Panel('crypto-kms: requests', 'colonnade_kms_request_seconds', 'endpoint'),
+    buildMaxPanel('crypto-kms: encryptions per key', 'colonnade_kms_key_encryptions', 'kid', 'short'),
+    buildP99Panel('Time to store an audit record in NATS', 'colonnade_audit_store_seconds', 'service'),
+    buildP99Panel(
+      'audit-sink: delay from stream to backend',
+      'colonnade_audit_sink_delay_seconds',
+      'backend',
+    ),
+    buildRatePanel('audit-sink: records', 'colonnade_audit_sink_events_total', 'outcome'),
+    buildRatePanel('hook-runner: hooks', 'colonnade_hooks_total', 'status'),
+    buildP99Panel('hook-runner: generation steps', 'colonnade_generation_step_seconds', 'step'),
+    buildRatePanel('tls-rotator: passes', 'colonnade_tls_passes_total', 'outcome'),
   ],
 };

@@ -43,7 +43,7 @@ import {
   TASK_STATES_STREAM,
   TASK_STATES_SUBJECTS,
 } from '../../packages/contracts/src/pillars/task-states.ts';
-import { code, page, table } from './markdown.ts';
+import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 const STREAMS: readonly (readonly [string, string, string])[] = [
   [EVENTS_STREAM, EVENTS_SUBJECTS, 'changes to the estate, as CloudEvents; kept for seven days'],
@@ -71,7 +71,7 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
   [TASK_STATES_STREAM, TASK_STATES_SUBJECTS, 'a key-value bucket that tracks which tasks are active'],
 ];
 
-export function busPage(): string {
+export function renderBusPage(): string {
   const eventRows = [
     ...EVENT_TYPES.map((type) => [type, 'pillar-api'] as const),
     ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
@@ -79,53 +79,53 @@ export function busPage(): string {
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
     [AUDIT_ALERT, 'audit-sink'] as const,
   ].map(([type, publisher]) => [
-    code(cloudEventType(type)),
-    code(eventSubject(type)),
+    inlineCode(cloudEventType(type)),
+    inlineCode(eventSubject(type)),
     publisher,
     formatEventFields(type),
   ]);
-  return page(
+  return renderPage(
     'NATS subjects',
     'Each service has its own NATS user, with only the permissions that its subjects require. The full permissions are in `infra/nats/colonnade.conf`, and the schema of every message is in `packages/contracts/asyncapi.generated.json`.',
     '## Streams',
-    table(
+    renderTable(
       ['stream', 'subjects', 'holds', 'consumers'],
       STREAMS.map(([stream, subjects, contents]) => [
-        code(stream),
-        code(subjects),
+        inlineCode(stream),
+        inlineCode(subjects),
         contents,
         formatConsumers(stream),
       ]),
     ),
     '## Requests',
     "Some requests need a grant, which is a single-use token signed with a key derived from the user's API token.",
-    table(
+    renderTable(
       ['subject', 'answered by', 'sent by', 'grant'],
       ENDPOINTS.map(({ subject, server, callers, grant }) => [
-        code(subject),
+        inlineCode(subject),
         server,
         callers.join(', '),
-        code(grant ?? ''),
+        inlineCode(grant ?? ''),
       ]),
     ),
     '## Fitness',
-    `Processes compare their clocks and [fitness](../operate/outages.md#when-a-host-is-half-broken) on ${code(peerSubject('SERVICE', 'RECIPIENT'))}. Each service can publish only under its own name.`,
+    `Processes compare their clocks and [fitness](../operate/outages.md#when-a-host-is-half-broken) on ${inlineCode(peerSubject('SERVICE', 'RECIPIENT'))}. Each service can publish only under its own name.`,
     '## Hooks on standbys',
-    `hook-runners [share hooks](hook-runner.md#hooks-on-standbys) on ${code(hookRunnerSubject('ADDRESS'))}.`,
+    `hook-runners [share hooks](hook-runner.md#hooks-on-standbys) on ${inlineCode(hookRunnerSubject('ADDRESS'))}.`,
     '## Events',
     'Fields marked `?` are optional, and later releases may add more. See the AsyncAPI document for the type of each field.',
-    table(['type', 'subject', 'published by', 'fields of `data`'], eventRows),
+    renderTable(['type', 'subject', 'published by', 'fields of `data`'], eventRows),
   );
 }
 
 function formatEventFields(type: AnyEventType): string {
   return Object.entries(EVENT_DATA[type].shape)
-    .map(([name, field]) => code(field.type === 'optional' ? `${name}?` : name))
+    .map(([name, field]) => inlineCode(field.type === 'optional' ? `${name}?` : name))
     .join(', ');
 }
 
 function formatConsumers(stream: string): string {
   return CONSUMERS.filter((consumer) => consumer.stream === stream)
-    .map(({ durable, user }) => `${code(durable)} (${user})`)
+    .map(({ durable, user }) => `${inlineCode(durable)} (${user})`)
     .join(', ');
 }

@@ -1,6 +1,6 @@
-import { CHECKS } from '../../services/pillar-api/src/pipeline/checks/list.ts';
-import { DOORS, type DoorRules } from '../../services/pillar-api/src/pipeline/doors.ts';
-import { page, table } from './markdown.ts';
+import { CHANGE_CHECKS } from '../../services/pillar-api/src/pipeline/checks/list.ts';
+import { ENTRY_POINTS, type EntryPointRules } from '../../services/pillar-api/src/pipeline/doors.ts';
+import { renderPage, renderTable } from './markdown.ts';
 
 const VERDICT_LABELS = {
   refuse: 'refused',
@@ -10,8 +10,8 @@ const VERDICT_LABELS = {
 } as const;
 const COLUMNS = ['references', 'schemas', 'certificates'];
 
-type Trait = Exclude<keyof DoorRules, 'changes' | 'except' | 'saltNames' | 'isAutomatic'>;
-const TRAITS: Readonly<Record<Trait | NonNullable<DoorRules['saltNames']>, string>> = {
+type Trait = Exclude<keyof EntryPointRules, 'changes' | 'except' | 'saltNames' | 'isAutomatic'>;
+const TRAITS: Readonly<Record<Trait | NonNullable<EntryPointRules['saltNames']>, string>> = {
   waivesNothing: '`--force` and `--emergency` waive no check',
   all: 'any change to a pillar that controls Salt needs its own permission',
   written: 'writing a pillar that controls Salt needs its own permission',
@@ -31,13 +31,13 @@ const PROTECTION_NOTES: Readonly<Record<string, string>> = {
 };
 
 function describeCheck(name: string): string {
-  const check = CHECKS.find((candidate) => candidate.name === name);
+  const check = CHANGE_CHECKS.find((candidate) => candidate.name === name);
   if (check === undefined) throw new Error(`doors.ts makes an exception for ${name}, which is not a check`);
   return check.finds;
 }
 
 /** Describes what the columns don't show. */
-function describeOtherDifferences({ except = {}, saltNames, ...traits }: DoorRules): string[] {
+function describeOtherDifferences({ except = {}, saltNames, ...traits }: EntryPointRules): string[] {
   const others = Object.entries(except).filter(([name]) => !COLUMNS.includes(name));
   return [
     ...others.map(([name, verdict = 'refuse']) => `${describeCheck(name)} is ${VERDICT_LABELS[verdict]}`),
@@ -47,19 +47,19 @@ function describeOtherDifferences({ except = {}, saltNames, ...traits }: DoorRul
   ];
 }
 
-export function checksPage(): string {
-  const rows = Object.entries(DOORS).map(([entryPoint, rules]) => [
+export function renderChecksPage(): string {
+  const rows = Object.entries(ENTRY_POINTS).map(([entryPoint, rules]) => [
     rules.changes,
     ...COLUMNS.map((name) => VERDICT_LABELS[rules.except?.[name] ?? 'refuse']),
     PROTECTION_NOTES[entryPoint] ?? (rules.isAutomatic ? 'no' : 'yes'),
     describeOtherDifferences(rules).join('; '),
   ]);
-  return page(
+  return renderPage(
     'Which changes are checked',
     'Every change goes through the same checks, whichever command makes it. In this order, they look for:',
-    CHECKS.map(({ finds }, index) => `${index + 1}. ${finds}`).join('\n'),
+    CHANGE_CHECKS.map(({ finds }, index) => `${index + 1}. ${finds}`).join('\n'),
     'This table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), or request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions. Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
-    table(['change', ...COLUMNS.map(describeCheck), 'protections apply', 'other differences'], rows),
+    renderTable(['change', ...COLUMNS.map(describeCheck), 'protections apply', 'other differences'], rows),
     "No change can give a minion outside a protection [a protected minion's certificate name](../pillars/generated.md#certificates).",
     'Some problems are allowed so that you can work in steps. For example, a script can add a minion before its pillars, and you can import an exported estate even if it already had problems. Use `colonnade health` to find broken references and missing certificates, and `colonnade plan --check` to find schema violations.',
     '`--force` allows broken references and certificates that the CA refuses. It requires `pillar:write` for every name in the scope, because a minion whose merge fails gets no pillar at all. `--emergency` also allows schema violations. Neither option overrides the checks in `apply`. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',

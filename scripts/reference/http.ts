@@ -1,7 +1,7 @@
 import { describeRequest } from '../../packages/audit/src/http/describe.ts';
 import { PERMISSIONS, ROLE_PERMISSIONS } from '../../packages/contracts/src/http/roles.ts';
 import { buildInlineOpenApi } from '../../services/pillar-api/src/openapi/build.ts';
-import { code, page, table } from './markdown.ts';
+import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 /** The subset of the OpenAPI document that this page uses. */
 type Schema = {
@@ -29,7 +29,7 @@ type Operation = {
 };
 type Field = { name: string; schema: Schema; required: boolean; inQuery: boolean; text: string };
 
-export function httpPage(): string {
+export function renderHttpPage(): string {
   const { paths } = buildInlineOpenApi() as {
     paths: Readonly<Record<string, Readonly<Record<string, Operation>>>>;
   };
@@ -42,14 +42,14 @@ export function httpPage(): string {
   const sections = [...Map.groupBy(operations, ({ tag }) => tag)].map(([tag, tagOperations]) =>
     [`## ${tag}`, ...tagOperations.map(({ text }) => text)].join('\n\n'),
   );
-  return page(
+  return renderPage(
     'HTTP operations',
     'Start with [HTTP API](http-api.md) for your first requests and the conventions that all operations share. A running pillar-api serves an example request and response for each operation at `/docs`. Below, *Audit* gives the verb and resource that an [audit policy](../security/audit.md#the-policy) matches.',
     'You need no token for `/healthz`, `/readyz`, `/openapi.json`, `/docs`, `/console/`, `/sign-in`, `/.well-known/openid-configuration` or `/.well-known/jwks.json`. `GET /metrics` requires `metrics:read`.',
     '## Permissions',
-    table(
+    renderTable(
       ['permission', 'roles'],
-      PERMISSIONS.map((permission) => [code(permission), listRolesWith(permission).join(', ')]),
+      PERMISSIONS.map((permission) => [inlineCode(permission), listRolesWith(permission).join(', ')]),
     ),
     'Only [workloads](../automation/identities.md) have the permissions `identity:…` and `event:…`.',
     ...sections,
@@ -65,14 +65,14 @@ function listRolesWith(permission: (typeof PERMISSIONS)[number]): string[] {
 function renderOperation(name: string, operation: Operation): string {
   const fields = listFields(operation);
   const rows = fields.map((field) => [
-    `${code(field.name)}${field.inQuery ? ' (query)' : ''}`,
+    `${inlineCode(field.name)}${field.inQuery ? ' (query)' : ''}`,
     `${describeSchema(field.schema)}${field.required ? ', required' : ''}`,
     field.text,
   ]);
   return [
     `### ${name}`,
     `${operation.summary.replace(/\.?$/u, '.')} ${operation.description}${describeAudit(name)}`,
-    ...(rows.length === 0 ? [] : [table(['field', 'kind', 'meaning'], rows)]),
+    ...(rows.length === 0 ? [] : [renderTable(['field', 'kind', 'meaning'], rows)]),
   ].join('\n\n');
 }
 
@@ -104,8 +104,8 @@ function listFields({ parameters = [], requestBody }: Operation): Field[] {
 function describeSchema(schema: Schema): string {
   if (schema.$ref !== undefined) return 'object';
   if (schema.anyOf !== undefined) return [...new Set(schema.anyOf.map(describeSchema))].join(' or ');
-  if (schema.enum !== undefined) return schema.enum.map((value) => code(String(value))).join(', ');
-  if (schema.const !== undefined) return code(String(schema.const));
+  if (schema.enum !== undefined) return schema.enum.map((value) => inlineCode(String(value))).join(', ');
+  if (schema.const !== undefined) return inlineCode(String(schema.const));
   const { type, items, minimum, maximum, maxItems } = schema;
   if (type === 'array') {
     return `list of ${items === undefined ? 'any' : describeSchema(items)}${maxItems === undefined ? '' : `, up to ${maxItems}`}`;

@@ -1,19 +1,19 @@
 import { LIMITS } from '../../packages/contracts/src/limits.ts';
-import { code, commentsOf, page, table } from './markdown.ts';
+import { inlineCode, readDocComments, renderPage, renderTable } from './markdown.ts';
 
 const source = new URL('../../packages/contracts/src/limits.ts', import.meta.url);
 
-export function limitsPage(): string {
-  const meanings = commentsOf(source, Object.keys(LIMITS));
+export function renderLimitsPage(): string {
+  const meanings = readDocComments(source, Object.keys(LIMITS));
   const rows = Object.entries(LIMITS).map(([name, value]) => [
     meanings.get(name) ?? '',
     formatLimit(name, value),
-    code(name),
+    inlineCode(name),
   ]);
-  return page(
+  return renderPage(
     'Limits',
     'To see the limits and rates of a running pillar-api, use `colonnade limits` or `GET /limits`. You can adjust the rates for your installation in the [settings](settings.md).',
-    table(['what', 'limit', 'name'], rows),
+    renderTable(['what', 'limit', 'name'], rows),
     'The command and the route also list four thresholds of `colonnade health`: `healthWarningMs` (before a token expires), `freeDiskBytes`, `backupAgeMs` and `healthWebhookMs`. `healthBacklog` and `failedMerges` remain for older scripts, and no longer limit anything.',
   );
 }

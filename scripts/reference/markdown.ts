@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 /** A Markdown table; a `|` within a cell is escaped. */
-export function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
+export function renderTable(titles: readonly string[], rows: readonly (readonly string[])[]): string {
   const formatRow = (cells: readonly string[]) => `| ${cells.map(escapeCell).join(' | ')} |`;
   return [formatRow(titles), `|${' --- |'.repeat(titles.length)}`, ...rows.map(formatRow)].join('\n');
 }
@@ -11,11 +11,11 @@ function escapeCell(text: string): string {
 }
 
 /** Formats text as inline code. An empty string stays empty. */
-export function code(text: string): string {
+export function inlineCode(text: string): string {
   return text === '' ? '' : `\`${text}\``;
 }
 
-export function page(title: string, intro: string, ...sections: readonly string[]): string {
+export function renderPage(title: string, intro: string, ...sections: readonly string[]): string {
   return `${[`# ${title}`, intro, ...sections].join('\n\n')}\n`;
 }
 
@@ -23,7 +23,7 @@ export function page(title: string, intro: string, ...sections: readonly string[
  * Extracts the one-line doc comment above each name in a source file's list or object, for display on a page.
  * @throws Error if a name has no such comment
  */
-export function commentsOf(file: URL, names: readonly string[]): ReadonlyMap<string, string> {
+export function readDocComments(file: URL, names: readonly string[]): ReadonlyMap<string, string> {
   const text = readFileSync(file, 'utf8');
   return new Map(
     names.map((name) => {

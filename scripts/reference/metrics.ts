@@ -1,18 +1,18 @@
-import { createAuditWatch } from '../../packages/audit/src/event/watch.ts';
+import { createAuditTelemetry } from '../../packages/audit/src/event/watch.ts';
 import { createFlows } from '../../packages/service-kit/src/flow.ts';
 import { createMetrics, type Logger, type Metrics } from '../../packages/service-kit/src/telemetry.ts';
 import { createTelemetry as auditSink } from '../../services/audit-sink/src/telemetry.ts';
 import { createTelemetry as cryptoKms } from '../../services/crypto-kms/src/telemetry.ts';
 import { createTelemetry as hookRunner } from '../../services/hook-runner/src/telemetry.ts';
-import { createEvents as pillarApi } from '../../services/pillar-api/src/telemetry.ts';
+import { createTelemetry as pillarApi } from '../../services/pillar-api/src/telemetry.ts';
 import { createTelemetry as pillarMerger } from '../../services/pillar-merger/src/telemetry.ts';
 import { createTelemetry as tlsRotator } from '../../services/tls-rotator/src/telemetry.ts';
-import { code, page, table } from './markdown.ts';
+import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 type Register = (logger: Logger, metrics: Metrics) => unknown;
 
 const SOURCES: Readonly<Record<string, Register>> = {
-  'Every service': (logger, metrics) => [createFlows(metrics), createAuditWatch(logger, metrics)],
+  'Every service': (logger, metrics) => [createFlows(metrics), createAuditTelemetry(logger, metrics)],
   'pillar-api': pillarApi,
   'pillar-merger': pillarMerger,
   'crypto-kms': cryptoKms,
@@ -21,12 +21,12 @@ const SOURCES: Readonly<Record<string, Register>> = {
   'tls-rotator': tlsRotator,
 };
 
-export function metricsPage(): string {
+export function renderMetricsPage(): string {
   const sections = Object.entries(SOURCES).flatMap(([name, register]) => [
     `## ${name}`,
-    table(['metric', 'kind', 'labels', 'meaning'], collectMetricRows(register)),
+    renderTable(['metric', 'kind', 'labels', 'meaning'], collectMetricRows(register)),
   ]);
-  return page(
+  return renderPage(
     'Metrics',
     'Each service exposes Prometheus metrics at `/metrics`, labeled with `service`, along with the metrics of its Node.js process. See [Monitoring](../operate/monitoring.md) for alert rules.',
     ...sections,
@@ -44,7 +44,12 @@ function collectMetricRows(register: Register): string[][] {
     ) =>
     (...args: A): R => {
       const [name, help, labels] = args;
-      rows.push([code(`colonnade_${name}`), kind, labels.map(code).join(', '), help.replace(/\.?$/u, '')]);
+      rows.push([
+        inlineCode(`colonnade_${name}`),
+        kind,
+        labels.map(inlineCode).join(', '),
+        help.replace(/\.?$/u, ''),
+      ]);
       // `createMetrics` has already registered the metrics of flows.
       return name.startsWith('flow_') ? (undefined as R) : create(...args);
     };

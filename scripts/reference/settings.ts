@@ -5,7 +5,7 @@ import { hookRunnerSettings } from '../../services/hook-runner/src/config.ts';
 import { settings as apiSettings } from '../../services/pillar-api/src/config.ts';
 import { mergerSettings } from '../../services/pillar-merger/src/config.ts';
 import { tlsRotatorSettings } from '../../services/tls-rotator/src/config.ts';
-import { code, page, table } from './markdown.ts';
+import { inlineCode, renderPage, renderTable } from './markdown.ts';
 
 export const SERVICE_SETTINGS: Readonly<Record<string, Settings>> = {
   'pillar-api': apiSettings,
@@ -19,28 +19,28 @@ export const SERVICE_SETTINGS: Readonly<Record<string, Settings>> = {
 /** A table row, and the services that share it. */
 type Row = { cells: readonly string[]; required: boolean; services: string[] };
 
-export function settingsPage(): string {
+export function renderSettingsPage(): string {
   const rows = collectRows();
   const shared = rows.filter(({ services }) => services.length > 1);
   const required = rows.filter((row) => row.required);
   const sections = Object.keys(SERVICE_SETTINGS).map((service) => {
     const serviceRows = rows.filter(({ services }) => services.length === 1 && services[0] === service);
-    return `## ${service}\n\n${table(
+    return `## ${service}\n\n${renderTable(
       ['variable', 'default', 'meaning'],
       serviceRows.map(({ cells }) => cells),
     )}`;
   });
-  return page(
+  return renderPage(
     'Settings',
     'Services read their settings from environment variables, and an empty variable counts as unset. If any setting is missing or invalid, the service lists all the problems and exits with code 78.',
     'Settings with two names are secrets. Either set the `…_FILE` variable to a file that only its owner can read (mode 0600), or put the secret itself in the other variable.',
     '## Required',
-    table(
+    renderTable(
       ['variable', 'services', 'meaning'],
       required.map(({ cells: [name = '', , help = ''], services }) => [name, services.join(', '), help]),
     ),
     '## Shared by several services',
-    table(
+    renderTable(
       ['variable', 'default', 'meaning', 'services'],
       shared.map(({ cells, services }) => [...cells, formatServices(services)]),
     ),
@@ -64,10 +64,14 @@ function collectRows(): Row[] {
 
 /** Replaces the service's name in the help text, so that all services can share one row. */
 function toCells(setting: Setting<unknown>, service: string): readonly string[] {
-  const name = setting.secret ? `\`${setting.env}_FILE\` or \`${setting.env}\`` : code(setting.env);
+  const name = setting.secret ? `\`${setting.env}_FILE\` or \`${setting.env}\`` : inlineCode(setting.env);
   const fallback =
-    setting.fallback !== undefined ? code(setting.fallback) : isRequired(setting) ? 'required' : 'unset';
-  return [name, fallback, setting.help.replace(code(service), 'with the name of the service')];
+    setting.fallback !== undefined
+      ? inlineCode(setting.fallback)
+      : isRequired(setting)
+        ? 'required'
+        : 'unset';
+  return [name, fallback, setting.help.replace(inlineCode(service), 'with the name of the service')];
 }
 
 function isRequired({ fallback, optional }: Setting<unknown>): boolean {

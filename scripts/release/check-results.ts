@@ -1,6 +1,12 @@
-import { changedSince, readVersion } from '../../test/runner/checkout.ts';
+import { listChangedFiles, readVersion } from '../../test/runner/checkout.ts';
 import { SUITES, type Suite } from '../../test/runner/options.ts';
-import { findObjection, keyOf, RESULTS_FILE, type Result, readResults } from '../../test/runner/results.ts';
+import {
+  findReleaseBlocker,
+  getResultKey,
+  RESULTS_FILE,
+  type RecordedResult,
+  readResults,
+} from '../../test/runner/results.ts';
 import { selectFiles } from '../../test/runner/select-files.ts';
 
 const COMMANDS: Record<Suite, string> = {
@@ -13,18 +19,18 @@ const isSource = (file: string) =>
   /^(?:infra|packages|scripts|services)\//u.test(file) && !/\/test\/|\.test\.\w+$|\.md$/u.test(file);
 
 /** Reports which test files have not passed, with nothing skipped, since the version was raised. */
-export async function checkResults(root: string): Promise<{ isComplete: boolean; lines: string[] }> {
+export async function checkTestResults(root: string): Promise<{ isComplete: boolean; lines: string[] }> {
   const [version, results] = await Promise.all([readVersion(root), readResults(root)]);
   const lines: string[] = [];
   const summary: string[] = [];
-  const accepted: Result[] = [];
+  const accepted: RecordedResult[] = [];
   for (const suite of SUITES) {
     const files = await selectFiles(root, { suite, paths: [] });
     const pendingLines = files.flatMap((file) => {
-      const result = results.get(keyOf(file, suite));
-      const objection = findObjection(result, version);
+      const result = results.get(getResultKey(file, suite));
+      const objection = findReleaseBlocker(result, version);
       if (objection !== undefined) return `  ${file}: ${objection}`;
-      accepted.push(result as Result);
+      accepted.push(result as RecordedResult);
       return [];
     });
     if (pendingLines.length === 0) continue;
@@ -42,11 +48,11 @@ export async function checkResults(root: string): Promise<{ isComplete: boolean;
   return { isComplete, lines };
 }
 
-async function describeAge(root: string, results: readonly Result[]): Promise<string[]> {
+async function describeAge(root: string, results: readonly RecordedResult[]): Promise<string[]> {
   const [oldest] = results.toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at));
   if (oldest === undefined) return [];
   const origin = `the oldest result (${oldest.file}, commit ${oldest.commit})`;
-  const changed = await changedSince(root, oldest.commit).catch(() => undefined);
+  const changed = await listChangedFiles(root, oldest.commit).catch(() => undefined);
   if (changed === undefined)
     return [
       `warning: cannot count the source files changed since ${origin}, because git can't find that commit.`,

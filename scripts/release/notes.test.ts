@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { releaseNotes } from './notes.ts';
+import { extractReleaseNotes } from './notes.ts';
 
 const BASE = 'https://example.com/blob/v1.1.0/';
 const CHANGELOG = `# Changelog
@@ -18,8 +18,8 @@ Older.
 
 test("release notes are one version's section, with absolute links", () => {
   assert.equal(
-    releaseNotes(CHANGELOG, '1.1.0', BASE),
+    extractReleaseNotes(CHANGELOG, '1.1.0', BASE),
     `### Added\n\nSee [the guide](${BASE}guide/a.md#b), [below](${BASE}CHANGELOG.md#100) and [Salt](https://example.org/salt).`,
   );
-  assert.throws(() => releaseNotes(CHANGELOG, '1.1', BASE), /says nothing about 1\.1\./u);
+  assert.throws(() => extractReleaseNotes(CHANGELOG, '1.1', BASE), /says nothing about 1\.1\./u);
 });

@@ -3,7 +3,7 @@
  * @param base the URL of the folder that holds the changelog, ending in a slash
  * @throws Error if the section is missing or empty
  */
-export function releaseNotes(changelog: string, version: string, base: string): string {
+export function extractReleaseNotes(changelog: string, version: string, base: string): string {
   const section = changelog.split(/^## /mu).find((text) => text.startsWith(`${version}\n`));
   const notes = section?.slice(version.length).trim();
   if (!notes)

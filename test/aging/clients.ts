@@ -3,12 +3,18 @@ import assert from 'node:assert/strict';
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { admitMaster, connectBridge, createApiClient, registerMaster } from '@colonnade/embedded';
-import { ANY, ask, NEW, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import { connectBridge, createApiClient, createMasterRedisUser, registerMaster } from '@colonnade/embedded';
+import {
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from '../../services/pillar-api/test/reviewers.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { type Installation, PATIENT } from './installation.ts';
+import { type AgingInstallation, LONG_WAIT } from './installation.ts';
 
-export type Clients = Awaited<ReturnType<typeof setUpClients>>;
+export type AgingClients = Awaited<ReturnType<typeof setUpClients>>;
 type Pillar = { release?: string; job?: string; app: { password: string; tls: { cert: string } } };
 
 export const CI_TOKEN = { sub: 'ci', roles: ['admin'], expires_in_s: 90 * 86_400 };
@@ -17,31 +23,31 @@ password: !generate {type: password, every: 90d}
 tls: !generate {type: certificate, ca: internal, per: minion}
 `;
 
-export async function setUpClients(site: Installation) {
+export async function setUpClients(site: AgingInstallation) {
   const { admin } = site;
   const master = await registerMaster(createApiClient(admin.url, admin.token), 'lab', []);
-  await admitMaster(site.stack().redis, master);
+  await createMasterRedisUser(site.stack().redis, master);
   site.redisUsers.set(master.redisUser, master.redisAclRules.join(' '));
-  await ok(admin, 'POST /collections', { id: 'db', name: 'Databases' });
-  await ok(admin, 'PUT /masters/lab/minions/db', { collections: ['db'] }, NEW);
+  await sendOk(admin, 'POST /collections', { id: 'db', name: 'Databases' });
+  await sendOk(admin, 'PUT /masters/lab/minions/db', { collections: ['db'] }, IF_ABSENT);
   await site.run('ca create internal --hosts lab/*');
   const file = path.join(site.stack().dir, 'app.yaml');
   await writeFile(file, RECIPES);
   await site.run(`pillar create app --collection db --value-file ${file}`);
   await site.run('service create shop --type order.placed');
   await site.run('subscription set shop shop:order.*');
-  await ok(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
-  const { pid } = await ok(admin, 'POST /pillars', {
+  await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+  const { pid } = await sendOk(admin, 'POST /pillars', {
     tgt_type: 'root',
     name: 'release',
     value: '',
     is_secret: true,
   });
-  const { token: ciToken } = await ok(admin, 'POST /tokens', CI_TOKEN);
+  const { token: ciToken } = await sendOk(admin, 'POST /tokens', CI_TOKEN);
   return { site, master, pid, ciToken, serviceKey: '', passwords: new Set<string>() };
 }
 
-export async function work(clients: Clients, round: number): Promise<void> {
+export async function runWorkload(clients: AgingClients, round: number): Promise<void> {
   await Promise.all([
     deliverRelease(clients, round),
     exchangeEvent(clients, round),
@@ -52,10 +58,10 @@ export async function work(clients: Clients, round: number): Promise<void> {
 }
 
 /** Writes a secret, and delivers it to a lasting host and a short-lived one, which also gets a task. */
-async function deliverRelease(clients: Clients, round: number): Promise<void> {
+async function deliverRelease(clients: AgingClients, round: number): Promise<void> {
   const { site, ciToken, pid } = clients;
   const [value, host] = [`release ${round}`, `worker-${round}`];
-  await callWithRetry(site, ciToken, `POST /pillars/${pid}/replace`, { value }, ANY);
+  await callWithRetry(site, ciToken, `POST /pillars/${pid}/replace`, { value }, IF_MATCH_ANY);
   const pillar = await readPillar(clients, 'db');
   assert.equal(pillar.release, value);
   clients.passwords.add(pillar.app.password);
@@ -76,12 +82,12 @@ async function deliverRelease(clients: Clients, round: number): Promise<void> {
       );
       return validFromDate.getTime() <= site.nowMs() && site.nowMs() < validToDate.getTime();
     },
-    PATIENT,
+    LONG_WAIT,
   );
 }
 
 /** The service's host is replaced now and then, and nobody deletes the old enrollment. */
-async function exchangeEvent(clients: Clients, round: number): Promise<void> {
+async function exchangeEvent(clients: AgingClients, round: number): Promise<void> {
   const { site, ciToken } = clients;
   if (round % 4 === 0) {
     const enrollment = await callWithRetry(site, ciToken, 'POST /services/shop/enrolments');
@@ -95,16 +101,16 @@ async function exchangeEvent(clients: Clients, round: number): Promise<void> {
   await callWithRetry(site, token, 'POST /events', { id, type: 'order.placed', data: {} });
   const receive = async () => {
     const response = await callWithRetry(site, token, 'POST /events/next', { wait_s: 5 });
-    const items = response.items as { receipt: string; event: Row }[];
+    const items = response.items as { receipt: string; event: JsonRow }[];
     if (items.length > 0)
       await callWithRetry(site, token, 'POST /events/ack', { receipts: items.map((item) => item.receipt) });
     return items.some(({ event }) => event.id === id);
   };
-  await waitFor(`the event of day ${site.day()}`, receive, PATIENT);
+  await waitFor(`the event of day ${site.day()}`, receive, LONG_WAIT);
 }
 
 /** Creates records that nobody will use or delete. */
-async function createUnusedRecords({ site }: Clients, round: number): Promise<void> {
+async function createUnusedRecords({ site }: AgingClients, round: number): Promise<void> {
   await callWithRetry(site, site.admin.token, 'POST /tokens', {
     sub: 'guest',
     roles: ['admin'],
@@ -118,23 +124,23 @@ async function createUnusedRecords({ site }: Clients, round: number): Promise<vo
 }
 
 async function callWithRetry(
-  site: Installation,
+  site: AgingInstallation,
   token: unknown,
   request: string,
   body?: object,
   headers = {},
-): Promise<Row> {
+): Promise<JsonRow> {
   const send = async () => {
-    const result = await ask({ ...site.admin, token }, request, body, headers);
+    const result = await sendAs({ ...site.admin, token }, request, body, headers);
     assert.ok(result.status <= 500, JSON.stringify(result));
     return result;
   };
-  const response = await waitFor(`${request} on day ${site.day()}`, send, PATIENT);
+  const response = await waitFor(`${request} on day ${site.day()}`, send, LONG_WAIT);
   return response.status < 300 ? response : failRefused(site, request, response.detail);
 }
 
 export async function readPillar(
-  { site, master }: Clients,
+  { site, master }: AgingClients,
   minionId: string,
   pillarenv = 'auto',
 ): Promise<Pillar> {
@@ -152,11 +158,11 @@ export async function readPillar(
       assert.fail(result.error.message);
     return result;
   };
-  const reply = await waitFor(`the pillar of ${minionId} on day ${site.day()}`, send, PATIENT);
+  const reply = await waitFor(`the pillar of ${minionId} on day ${site.day()}`, send, LONG_WAIT);
   return reply.ok ? (reply.pillar as Pillar) : failRefused(site, minionId, reply.error.message);
 }
 
-function failRefused(site: Installation, subject: string, reason: unknown): never {
+function failRefused(site: AgingInstallation, subject: string, reason: unknown): never {
   assert.fail(
     `On day ${site.day()}, ${subject} was refused, although the last health report was clean: ${reason}`,
   );

@@ -10,7 +10,7 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 export const DAY_MS = 86_400_000;
-export const PATIENT = { limitMs: 90_000 };
+export const LONG_WAIT = { limitMs: 90_000 };
 /** The services look for a new date four times a second. */
 const CLOCK_POLL_MS = 300;
 
@@ -28,11 +28,14 @@ const SETTINGS = {
   GENERATION_DEBOUNCE_MS: '300',
 };
 
-export type Installation = Awaited<ReturnType<typeof install>>;
-export type Setup = { env?: Record<string, string>; start?: typeof startStack };
+export type AgingInstallation = Awaited<ReturnType<typeof startInstallation>>;
+export type InstallationOptions = { env?: Record<string, string>; start?: typeof startStack };
 
 /** Starts an installation on a clock of its own. It keeps its ports across restarts. */
-export async function install(owner: AsyncDisposableStack, { env: extraEnv, start = startStack }: Setup) {
+export async function startInstallation(
+  owner: AsyncDisposableStack,
+  { env: extraEnv, start = startStack }: InstallationOptions,
+) {
   const { path: dir } = owner.use(await tempDir('aging'));
   const host = owner.use(await createFaultyHost(dir, {}));
   const env: Record<string, string> = { ...host.env, ...SETTINGS, ...extraEnv };
@@ -52,7 +55,7 @@ export async function install(owner: AsyncDisposableStack, { env: extraEnv, star
     day: () => Math.round((host.nowMs() - Date.now()) / DAY_MS),
     async passTime(ms: number): Promise<void> {
       const api = createApiClient(admin.url, admin.token);
-      await waitFor('the generations to end', () => areGenerationsIdle(api), PATIENT);
+      await waitFor('the generations to end', () => areGenerationsIdle(api), LONG_WAIT);
       await host.passTime(ms);
       await sleep(CLOCK_POLL_MS);
     },

@@ -1,5 +1,5 @@
 import { test } from 'node:test';
-import { nameDatabase, skipWithoutMongod, storeEnv } from '../support/mongo.ts';
+import { buildStoreEnv, generateDatabaseName, skipWithoutMongod } from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
 import { ageThreeYears } from './years.ts';
 
@@ -9,5 +9,5 @@ test('following the advice of health keeps an installation on MongoDB working fo
   skip,
 }, async (t) => {
   await using mongo = await startReplicaSet({ members: 1 });
-  await ageThreeYears(t, { env: storeEnv(mongo, nameDatabase()) });
+  await ageThreeYears(t, { env: buildStoreEnv(mongo, generateDatabaseName()) });
 });

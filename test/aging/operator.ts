@@ -1,12 +1,12 @@
 // An operator who reads `health`, does what it says, and does nothing else.
 import assert from 'node:assert/strict';
-import { ok } from '../../services/pillar-api/test/reviewers.ts';
-import { watchHealth } from '../support/health.ts';
+import { sendOk } from '../../services/pillar-api/test/reviewers.ts';
+import { createHealthClient } from '../support/health.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { CI_TOKEN, type Clients, readPillar } from './clients.ts';
-import { DAY_MS, PATIENT } from './installation.ts';
+import { type AgingClients, CI_TOKEN, readPillar } from './clients.ts';
+import { DAY_MS, LONG_WAIT } from './installation.ts';
 
-type Advice = { name: string; says: RegExp; follow(clients: Clients, quoted: string): Promise<unknown> };
+type Advice = { name: string; says: RegExp; follow(clients: AgingClients, quoted: string): Promise<unknown> };
 
 /** A refresh's age comes from its file's time, which doesn't move, so every refresh looks overdue. */
 const IGNORED_FINDING = /^Pillar refreshes: .* dropped/u;
@@ -24,7 +24,7 @@ export const ADVICE: readonly Advice[] = [
     name: 'replace an API token',
     says: /token (\S+) expires.*Create a new token for that user.*"colonnade token delete"/u,
     async follow(clients, id) {
-      clients.ciToken = (await ok(clients.site.admin, 'POST /tokens', CI_TOKEN)).token;
+      clients.ciToken = (await sendOk(clients.site.admin, 'POST /tokens', CI_TOKEN)).token;
       await clients.site.run(`token delete ${id}`);
     },
   },
@@ -32,7 +32,7 @@ export const ADVICE: readonly Advice[] = [
     name: "replace the master's token",
     says: /token (\S+) of the master lab expires.*"colonnade master token create", and revoke this one/u,
     async follow({ site, master }, id) {
-      master.token = String((await ok(site.admin, 'POST /masters/lab/tokens')).token);
+      master.token = String((await sendOk(site.admin, 'POST /masters/lab/tokens')).token);
       await site.run(`master token delete lab ${id}`);
     },
   },
@@ -59,9 +59,9 @@ export const ADVICE: readonly Advice[] = [
  * as those do that come from skipping days in an instant.
  * @returns the names of the advice that was followed
  */
-export async function attend(clients: Clients): Promise<string[]> {
+export async function followHealthAdvice(clients: AgingClients): Promise<string[]> {
   const { site } = clients;
-  const { report } = watchHealth(site.admin.url, site.admin.token);
+  const { report } = createHealthClient(site.admin.url, site.admin.token);
   // A report reuses evidence for three seconds, which may date from before the clients' work.
   await site.passTime(3000);
   const followed: string[] = [];
@@ -77,7 +77,7 @@ export async function attend(clients: Clients): Promise<string[]> {
   };
   for (;;) {
     const description = `a clean report on day ${site.day()}, after the advice to [${followed.join(', ')}]`;
-    const { advice, text } = await waitFor(description, findNext, { ...PATIENT, everyMs: 500 });
+    const { advice, text } = await waitFor(description, findNext, { ...LONG_WAIT, everyMs: 500 });
     if (advice === undefined) return followed;
     await advice.follow(clients, advice.says.exec(text)?.[1] ?? '');
     followed.push(advice.name);

@@ -7,11 +7,16 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
-import { listReadable } from '../../packages/audit-log/src/files.ts';
-import { ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
-import { type Clients, setUpClients, work } from './clients.ts';
-import { DAY_MS, type Installation, install, type Setup } from './installation.ts';
-import { ADVICE, attend } from './operator.ts';
+import { listReadableLogParts } from '../../packages/audit-log/src/files.ts';
+import { type JsonRow, sendOk } from '../../services/pillar-api/test/reviewers.ts';
+import { type AgingClients, runWorkload, setUpClients } from './clients.ts';
+import {
+  type AgingInstallation,
+  DAY_MS,
+  type InstallationOptions,
+  startInstallation,
+} from './installation.ts';
+import { ADVICE, followHealthAdvice } from './operator.ts';
 
 const DAYS = 3 * 365;
 /** The operator must look within the 14 days' notice that a token gives. */
@@ -19,14 +24,14 @@ const ROUND_DAYS = 13;
 /** No token expires in the month after this round, because an installation that is off can't warn of it. */
 const OFF_AFTER_ROUND = 36;
 
-export async function ageThreeYears(t: TestContext, setup: Setup = {}): Promise<void> {
+export async function ageThreeYears(t: TestContext, setup: InstallationOptions = {}): Promise<void> {
   await using resources = new AsyncDisposableStack();
-  const site = await install(resources, setup);
+  const site = await startInstallation(resources, setup);
   const clients = await setUpClients(site);
   const followed = new Set<string>();
   for (let round = 0; ; round++) {
-    await work(clients, round);
-    for (const advice of await attend(clients)) {
+    await runWorkload(clients, round);
+    for (const advice of await followHealthAdvice(clients)) {
       t.diagnostic(`day ${site.day()}: ${advice}`);
       followed.add(advice);
     }
@@ -39,17 +44,17 @@ export async function ageThreeYears(t: TestContext, setup: Setup = {}): Promise<
   await assertAudited(site);
 }
 
-const list = async ({ admin }: Installation, route: string) =>
-  (await ok(admin, `GET ${route}`)).items as Row[];
+const list = async ({ admin }: AgingInstallation, route: string) =>
+  (await sendOk(admin, `GET ${route}`)).items as JsonRow[];
 
-async function assertRotated({ site, passwords }: Clients): Promise<void> {
+async function assertRotated({ site, passwords }: AgingClients): Promise<void> {
   assert.ok(passwords.size >= 11 && passwords.size <= 13, `${passwords.size} passwords`);
   for (const [key, versions] of Map.groupBy(await list(site, '/keys'), (version) => version.name))
     assert.ok(versions.length >= 5, `the key ${key} was not rotated`);
 }
 
 /** Every round added one of each, and there were over 80. */
-async function assertBounded({ site, pid }: Clients): Promise<void> {
+async function assertBounded({ site, pid }: AgingClients): Promise<void> {
   for (const route of ['/tasks', '/tokens', '/inventories?state=pending', `/pillars/${pid}/versions`]) {
     const { length } = await list(site, route);
     assert.ok(length < 20, `${route} lists ${length}`);
@@ -58,9 +63,9 @@ async function assertBounded({ site, pid }: Clients): Promise<void> {
   assert.ok(length < 20, `crypto-kms has ${length} tokens`);
 }
 
-async function assertAudited(site: Installation): Promise<void> {
+async function assertAudited(site: AgingInstallation): Promise<void> {
   const { auditLog } = site.stack();
-  const [oldest] = await listReadable(auditLog);
+  const [oldest] = await listReadableLogParts(auditLog);
   const [firstLine = ''] = (await readFile(oldest?.log ?? auditLog, 'utf8')).split('\n', 1);
   const days = (site.nowMs() - Date.parse(JSON.parse(firstLine).stageTimestamp)) / DAY_MS;
   assert.ok(days >= 366 && days < DAYS, `the audit log covers ${days} days`);

@@ -1,8 +1,8 @@
 import type { Spread } from './measure.ts';
 
-export type Goal = { text: string; met: boolean };
+export type BenchGoal = { text: string; met: boolean };
 
-export type Row = {
+export type BenchRow = {
   what: string;
   unit: string;
   better: 'lower' | 'higher' | 'neither';
@@ -13,7 +13,7 @@ export type Row = {
    */
   floor?: Spread;
   floorIs?: string;
-  goal?: Goal;
+  goal?: BenchGoal;
   /** Explains why the goal is out of reach. Printed only if the goal is missed. */
   reason?: string;
   note?: string;
@@ -31,22 +31,22 @@ export type BenchOptions = {
 };
 
 /** One benchmark. Its file in `figures/` must have the same name. */
-export type Figure = {
+export type BenchFigure = {
   name: string;
   about: string;
-  measure(options: BenchOptions): Promise<readonly Row[]>;
+  measure(options: BenchOptions): Promise<readonly BenchRow[]>;
 };
 
-export function ratioOf({ ours, floor }: Pick<Row, 'ours' | 'floor'>): number | undefined {
+export function computeBaselineRatio({ ours, floor }: Pick<BenchRow, 'ours' | 'floor'>): number | undefined {
   return floor === undefined || floor.median === 0 ? undefined : ours.median / floor.median;
 }
 
 /** Adds a goal for the ratio of a row to its baseline. `called` is a label to print before the number. */
-export function against(
-  row: Omit<Row, 'goal' | 'floor' | 'floorIs'> & { floor: Spread; floorIs: string },
+export function withRatioGoal(
+  row: Omit<BenchRow, 'goal' | 'floor' | 'floorIs'> & { floor: Spread; floorIs: string },
   goal: ({ atMost: number } | { atLeast: number }) & { called?: string },
-): Row {
-  const ratio = ratioOf(row) ?? Number.NaN;
+): BenchRow {
+  const ratio = computeBaselineRatio(row) ?? Number.NaN;
   const met = 'atMost' in goal ? ratio <= goal.atMost : ratio >= goal.atLeast;
   const bound = 'atMost' in goal ? `≤ ${goal.atMost} ×` : `≥ ${goal.atLeast} ×`;
   return { ...row, goal: { text: goal.called === undefined ? bound : `${goal.called}: ${bound}`, met } };
@@ -56,11 +56,11 @@ export function against(
  * Runs one measurement. A failure is reported and sets the exit code, but does not stop the other rows from being
  * printed.
  */
-export async function rowsOrNone(
+export async function tryMeasure(
   label: string,
   { report }: BenchOptions,
-  measure: () => Promise<readonly Row[]>,
-): Promise<readonly Row[]> {
+  measure: () => Promise<readonly BenchRow[]>,
+): Promise<readonly BenchRow[]> {
   try {
     return await measure();
   } catch (error) {

@@ -2,15 +2,15 @@ import { execFile } from 'node:child_process';
 import { cpus, loadavg, release, totalmem, type } from 'node:os';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { findForTests } from '../support/servers.ts';
+import { findTestServer } from '../support/servers.ts';
 
 const run = promisify(execFile);
 
-export type Machine = Readonly<Record<string, string>>;
+export type MachineInfo = Readonly<Record<string, string>>;
 
 /** Describes the conditions of a run: the hardware, its load and the software versions. */
-export async function describeMachine(): Promise<Machine> {
-  const [nats, redis] = [await findForTests('nats'), await findForTests('redis')];
+export async function describeMachine(): Promise<MachineInfo> {
+  const [nats, redis] = [await findTestServer('nats'), await findTestServer('redis')];
   const commit = await run('git', ['rev-parse', '--short', 'HEAD']).then(
     ({ stdout }) => stdout.trim(),
     () => 'unknown',

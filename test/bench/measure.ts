@@ -1,7 +1,7 @@
 /** Summarizes one measurement across the rounds of a run. */
 export type Spread = { min: number; median: number; max: number; runs: number };
 
-export function spreadOf(values: readonly number[]): Spread {
+export function computeSpread(values: readonly number[]): Spread {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >> 1;
   const median =
@@ -15,7 +15,7 @@ export function spreadOf(values: readonly number[]): Spread {
  * Runs the trials in turn, once per round, so that background load affects them equally. An extra warm-up round comes
  * first and is discarded.
  */
-export async function interleave<T extends string, M extends string>(
+export async function interleaveTrials<T extends string, M extends string>(
   repeats: number,
   trials: Readonly<Record<T, () => Promise<Readonly<Record<M, number>>>>>,
 ): Promise<Record<T, Record<M, Spread>>> {
@@ -30,7 +30,7 @@ export async function interleave<T extends string, M extends string>(
   const computeSpreads = (results: Record<M, number>[]) => {
     const metrics = Object.keys(results[0] ?? {}) as M[];
     return Object.fromEntries(
-      metrics.map((metric) => [metric, spreadOf(results.map((result) => result[metric]))]),
+      metrics.map((metric) => [metric, computeSpread(results.map((result) => result[metric]))]),
     ) as Record<M, Spread>;
   };
   return Object.fromEntries(
@@ -38,7 +38,7 @@ export async function interleave<T extends string, M extends string>(
   ) as Record<T, Record<M, Spread>>;
 }
 
-export type Load = {
+export type LoadResult = {
   p50Ms: number;
   p99Ms: number;
   perSecond: number;
@@ -48,10 +48,10 @@ export type Load = {
  * Runs `concurrency` callers for `ms` milliseconds, each making one call at a time.
  * @throws if any call throws, because timing failed calls would be meaningless
  */
-export async function drive(
+export async function runLoad(
   { concurrency, ms }: { concurrency: number; ms: number },
   work: (caller: number) => Promise<unknown>,
-): Promise<Load> {
+): Promise<LoadResult> {
   const times: number[] = [];
   const startedMs = performance.now();
   const untilMs = startedMs + ms;
@@ -64,11 +64,11 @@ export async function drive(
       }
     }),
   );
-  return summarize(times, startedMs);
+  return summarizeLatencies(times, startedMs);
 }
 
 /** Sorts and summarizes the times of the calls that have finished since `startedMs`. */
-export function summarize(times: number[], startedMs: number): Load {
+export function summarizeLatencies(times: number[], startedMs: number): LoadResult {
   const seconds = (performance.now() - startedMs) / 1000;
   times.sort((a, b) => a - b);
   const getQuantile = (fraction: number) =>
@@ -81,7 +81,7 @@ export function summarize(times: number[], startedMs: number): Load {
  * a whole trial.
  * @returns calls per second, based on each round's median
  */
-export async function inTurns<T extends string>(
+export async function interleaveCalls<T extends string>(
   repeats: number,
   ms: number,
   trials: Readonly<Record<T, () => Promise<unknown>>>,
@@ -99,16 +99,16 @@ export async function inTurns<T extends string>(
     }
     // Discard the warm-up round.
     if (round === 0) continue;
-    for (const name of names) rates[name].push(1000 / spreadOf(times.get(name) ?? []).median);
+    for (const name of names) rates[name].push(1000 / computeSpread(times.get(name) ?? []).median);
   }
-  return Object.fromEntries(names.map((name) => [name, spreadOf(rates[name])])) as Record<T, Spread>;
+  return Object.fromEntries(names.map((name) => [name, computeSpread(rates[name])])) as Record<T, Spread>;
 }
 
 /**
  * Calls a synchronous function repeatedly for `ms` milliseconds.
  * @returns operations per second
  */
-export function loop(ms: number, work: () => void, perCall = 1): number {
+export function measureSyncRate(ms: number, work: () => void, perCall = 1): number {
   const startedMs = performance.now();
   let calls = 0;
   while (performance.now() - startedMs < ms) {

@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
 
-export const usage = (
+export const formatUsage = (
   figures: readonly { name: string; about: string }[],
 ) => `npm run bench -- [figure …] [options]
 

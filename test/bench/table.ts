@@ -1,8 +1,8 @@
-import { type Row, ratioOf } from './figure.ts';
-import type { Machine } from './machine.ts';
+import { type BenchRow, computeBaselineRatio } from './figure.ts';
+import type { MachineInfo } from './machine.ts';
 import type { Spread } from './measure.ts';
 
-export type Results = { machine: Machine; figures: Readonly<Record<string, readonly Row[]>> };
+export type BenchResults = { machine: MachineInfo; figures: Readonly<Record<string, readonly BenchRow[]>> };
 
 /** Flag a result that is worse than the last run's by more than this fraction. */
 const REGRESSION_THRESHOLD = 0.1;
@@ -10,7 +10,7 @@ const REGRESSION_THRESHOLD = 0.1;
 const HEADER = ['what', 'Colonnade (min–max)', 'baseline (min–max)', 'ratio', 'goal', 'met'];
 
 /** Renders the table for a terminal: every figure, and how it has changed since the last run. */
-export function renderTable(results: Results, lastRun: Results | undefined): string {
+export function renderTable(results: BenchResults, lastRun: BenchResults | undefined): string {
   const rows = Object.entries(results.figures).flatMap(([name, figure]) =>
     figure.map((row) => {
       const before = lastRun?.figures[name]?.find(({ what }) => what === row.what);
@@ -27,7 +27,7 @@ export function renderTable(results: Results, lastRun: Results | undefined): str
 }
 
 /** Renders the figures as Markdown, with a list of baselines and the reasons for any missed goals. */
-export function renderMarkdown(results: Results): string {
+export function renderMarkdown(results: BenchResults): string {
   const allRows = Object.values(results.figures).flat();
   const baselines = [...new Set(allRows.flatMap(({ floorIs }) => (floorIs === undefined ? [] : [floorIs])))];
   const formatFootnote = (floorIs: string) => ` [${baselines.indexOf(floorIs) + 1}]`;
@@ -47,8 +47,8 @@ function formatTable(header: readonly string[], rows: readonly (readonly string[
   return [formatLine(header), formatLine(header.map(() => '---')), ...rows.map(formatLine)];
 }
 
-function formatCells(row: Row, formatBaseline = (floorIs: string) => `: ${floorIs}`): string[] {
-  const ratio = ratioOf(row);
+function formatCells(row: BenchRow, formatBaseline = (floorIs: string) => `: ${floorIs}`): string[] {
+  const ratio = computeBaselineRatio(row);
   return [
     row.what,
     `${formatSpread(row.ours)} ${row.unit}`,
@@ -62,7 +62,7 @@ function formatCells(row: Row, formatBaseline = (floorIs: string) => `: ${floorI
 }
 
 /** Prints a note that several rows share only once, after the names of those rows. */
-function formatNotes(rows: readonly Row[]): string[] {
+function formatNotes(rows: readonly BenchRow[]): string[] {
   const titlesByNote = new Map<string, string[]>();
   const addNote = (text: string, title: string) =>
     titlesByNote.set(text, [...(titlesByNote.get(text) ?? []), title]);
@@ -74,7 +74,7 @@ function formatNotes(rows: readonly Row[]): string[] {
   return notes.length === 0 ? [] : ['', ...notes];
 }
 
-function formatMachine(machine: Machine): string {
+function formatMachine(machine: MachineInfo): string {
   return Object.entries(machine)
     .map(([key, value]) => `${key} ${value}`)
     .join('; ');
@@ -92,9 +92,12 @@ function formatNumber(value: number): string {
 }
 
 /** Formats the change since the last run, comparing ratios if the row has a baseline and medians otherwise. */
-function formatChange(row: Row, before: Row | undefined): string {
+function formatChange(row: BenchRow, before: BenchRow | undefined): string {
   if (before === undefined) return '';
-  const [current, previous] = [ratioOf(row) ?? row.ours.median, ratioOf(before) ?? before.ours.median];
+  const [current, previous] = [
+    computeBaselineRatio(row) ?? row.ours.median,
+    computeBaselineRatio(before) ?? before.ours.median,
+  ];
   if (previous === 0) return '';
   const change = current / previous - 1;
   const isWorse =

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { copyFile, mkdir, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
+import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { tempDir } from '../support/temp.ts';
 
@@ -20,7 +20,7 @@ const offlineEnv = {
 
 /** Copies the tracked files of this checkout in their current state, without any installed packages. */
 async function copyCheckout(to: string): Promise<void> {
-  for (const file of await trackedFiles(checkout)) {
+  for (const file of await listTrackedFiles(checkout)) {
     await mkdir(path.dirname(path.join(to, file)), { recursive: true });
     await copyFile(path.join(checkout, file), path.join(to, file));
   }

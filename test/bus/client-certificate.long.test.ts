@@ -4,17 +4,17 @@ import { connectBus, createUserNkey } from '@colonnade/bus';
 import { inboxPrefix } from '@colonnade/contracts';
 import { connect } from '@nats-io/transport-node';
 import { collectVitals } from '../../packages/bus/src/vitals.ts';
-import { makeAuthority } from '../support/certificates.ts';
-import { natsForTests } from '../support/servers.ts';
+import { createTestAuthority } from '../support/certificates.ts';
+import { startTestNats } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 test("a service's vitals list its client certificate with its other certificates, even on standby", async () => {
   await using dir = await tempDir('client');
-  const ca = await makeAuthority(dir.path, 'ca');
+  const ca = await createTestAuthority(dir.path, 'ca');
   const { certFile, keyFile } = await ca.issue('nats');
   const tls = { caFile: ca.certFile, ...(await ca.issue('client')) };
-  await using nats = await natsForTests({
+  await using nats = await startTestNats({
     configText: `tls { cert_file: "${certFile}", key_file: "${keyFile}", ca_file: "${ca.certFile}", verify: true, timeout: 30 }`,
   });
   const [servers, name, nkeySeed] = [nats.url, 'hook-runner', createUserNkey().seed] as const;

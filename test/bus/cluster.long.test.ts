@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { connectInspector } from '@colonnade/bus';
-import { judgeCopies } from '@colonnade/bus/judge-streams';
+import { checkReplicas } from '@colonnade/bus/judge-streams';
 import {
   AUDIT_STREAM,
   auditSubject,
@@ -14,13 +14,13 @@ import {
   taskStateSubject,
 } from '@colonnade/contracts';
 import { jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
-import { cliProgram } from '../support/bundles.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { startRealBus } from '../support/real-bus.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const CLI = cliProgram();
+const CLI = getCliPath();
 const WAIT = { limitMs: 60_000 };
 
 /** Returns undefined during an election, when the answer comes from a follower that may be out of date. */
@@ -68,7 +68,7 @@ test('a cluster that loses the AUDIT leader keeps acknowledged records and accep
   await waitFor('the leaders of the consumers', () => inspector.consumers(), WAIT);
   // On a busy machine, a healthy server can miss a few heartbeats too.
   const isOnlyLeaderReported = async () => {
-    const titles = judgeCopies('NATS server', (await api.survey()).streams).map(
+    const titles = checkReplicas('NATS server', (await api.survey()).streams).map(
       (finding) => finding.problem?.title,
     );
     assert.match(titles.join('\n'), new RegExp(`^The NATS server ${leader} is unreachable.*$`, 'u'));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { type Bus, type ConsumeOptions, type Delivery, DONE, type Verdict } from '@colonnade/bus';
+import { type Bus, type ConsumeOptions, type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
 import {
   AUDIT_STREAM,
   auditFileConsumer,
@@ -12,7 +12,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { neverRedeliver, type RealBus, startRealBus } from '../support/real-bus.ts';
+import { disableRedelivery, type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const PULL = { maxMessages: 10, maxBytes: 8 * 1024 * 1024, waitMs: 500, fillMs: 0 };
@@ -121,7 +121,7 @@ describe('a durable consumer', () => {
     const batches = await consumeDuring(
       auditWebhookConsumer,
       async (batch) =>
-        batch.map((delivery): Verdict => {
+        batch.map((delivery): MessageVerdict => {
           if (decodePayload(delivery) !== 'poison') return DONE;
           return {
             kind: 'poison',
@@ -149,7 +149,7 @@ describe('a durable consumer', () => {
     const batches = await consumeDuring(
       auditFileConsumer,
       async (batch) =>
-        batch.map((delivery): Verdict => {
+        batch.map((delivery): MessageVerdict => {
           if (!first || decodePayload(delivery) !== 'b') return DONE;
           first = false;
           return { kind: 'later', delayMs: 50 };
@@ -224,7 +224,7 @@ describe('a durable consumer', () => {
   });
 
   test('messages being fetched at shutdown go to the next reader immediately', async () => {
-    await neverRedeliver(bus, auditWebhookConsumer);
+    await disableRedelivery(bus, auditWebhookConsumer);
     await publish('p1', 'p2', 'p3');
     const pullOne = () => ({ ...PULL, maxMessages: 1 });
     const stop = new AbortController();
@@ -250,7 +250,7 @@ describe('a durable consumer', () => {
   });
 
   test('a message sent to the last pull of a stopping reader goes to the next reader', async () => {
-    await neverRedeliver(bus, auditWebhookConsumer);
+    await disableRedelivery(bus, auditWebhookConsumer);
     const manager = await jetstreamManager(await bus.witness());
     const { stream, durable } = auditWebhookConsumer;
     await publish('on its way');

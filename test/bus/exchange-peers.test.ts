@@ -4,7 +4,7 @@ import net from 'node:net';
 import { test } from 'node:test';
 import { connectExchange, type Publication, renderExchangeAccounts } from '@colonnade/bus';
 import { connect } from '@nats-io/transport-node';
-import { natsForTests } from '../support/servers.ts';
+import { startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const SHOP = { user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', reconnect: false };
@@ -44,7 +44,7 @@ async function startLink(url: string) {
 
 test('a silent pillar-api loses its share of logins and publications, and a silent subscriber stays connected', async () => {
   const key = crypto.randomUUID();
-  await using nats = await natsForTests({ configText: renderExchangeAccounts(key) });
+  await using nats = await startTestNats({ configText: renderExchangeAccounts(key) });
   const connectApi = (servers: string) => connectExchange({ ...EXCHANGE_OPTIONS, servers, key });
   using link = await startLink(nats.url);
   await using survivor = await connectApi(nats.url);
@@ -80,7 +80,7 @@ test('a silent pillar-api loses its share of logins and publications, and a sile
 
 test('a pillar-api that stands down takes no logins or publications until it returns', async () => {
   const key = crypto.randomUUID();
-  await using nats = await natsForTests({ configText: renderExchangeAccounts(key) });
+  await using nats = await startTestNats({ configText: renderExchangeAccounts(key) });
   let [standsDown, change, handledCounts] = [false, new AbortController(), { logins: 0, events: 0 }];
   await using _other = await connectExchange({ ...EXCHANGE_OPTIONS, servers: nats.url, key });
   await using api = await connectExchange({

@@ -9,15 +9,15 @@ import {
   type NatsConnection,
   nkeyAuthenticator,
 } from '@nats-io/transport-node';
-import { type OwnAccount, userOf } from '../../packages/bus/src/exchange/keys.ts';
+import { deriveUserKey, type InternalAccount } from '../../packages/bus/src/exchange/keys.ts';
 import { isRefused } from '../support/bus-refusal.ts';
-import { natsForTests } from '../support/servers.ts';
+import { startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const key = crypto.randomUUID();
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const { url: servers } = resources.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
+const { url: servers } = resources.use(await startTestNats({ configText: renderExchangeAccounts(key) }));
 const exchange = resources.use(
   await connectExchange({
     servers,
@@ -34,8 +34,8 @@ const open = async (options: ConnectionOptions) =>
   resources.adopt(await connect({ servers, reconnect: false, ...options }), (connection) =>
     connection.close(),
   );
-const buildInternalLogin = (account: OwnAccount, exchangeKey: string = key) => ({
-  authenticator: nkeyAuthenticator(userOf(exchangeKey, account).getSeed()),
+const buildInternalLogin = (account: InternalAccount, exchangeKey: string = key) => ({
+  authenticator: nkeyAuthenticator(deriveUserKey(exchangeKey, account).getSeed()),
 });
 const buildExternalUser = (user: string) => ({
   login: { user, pass: 'right' },

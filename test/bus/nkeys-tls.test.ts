@@ -10,17 +10,17 @@ import { connectBus, createUserNkey, renderProductionNatsConfig } from '@colonna
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { findNatsServer, type NatsServer, startNats } from '@colonnade/embedded/servers';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { cliProgram } from '../support/bundles.ts';
-import { type Certificate, makeAuthority } from '../support/certificates.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { type CertificateFiles, createTestAuthority } from '../support/certificates.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
-import { natsForTests, skipWithout } from '../support/servers.ts';
+import { skipWithout, startTestNats } from '../support/servers.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 
 const silentLogger = { info: () => {}, warn: () => {}, error: () => {} };
-const cli = cliProgram();
+const cli = getCliPath();
 const runBusCreds = (dir: string, ...args: string[]) =>
   execFileSync(process.execPath, [cli, 'bus', 'creds', '--dir', dir, ...args]);
 
@@ -30,7 +30,7 @@ describe('the shipped NATS configuration', { skip }, () => {
   let binary: string;
   const resolvePath = (name: string) => path.join(dir.path, name);
   const readSeed = async (user: BusUser) => (await readFile(resolvePath(`${user}.nk`), 'utf8')).trim();
-  const install = async ({ certFile, keyFile }: Certificate, caFile: string) => {
+  const install = async ({ certFile, keyFile }: CertificateFiles, caFile: string) => {
     await copyFile(certFile, resolvePath('tls.crt'));
     await copyFile(keyFile, resolvePath('tls.key'));
     await copyFile(caFile, resolvePath('ca.crt'));
@@ -44,7 +44,7 @@ describe('the shipped NATS configuration', { skip }, () => {
   before(async () => {
     dir = await tempDir('nkeys');
     runBusCreds(dir.path);
-    const ca = await makeAuthority(dir.path, 'first');
+    const ca = await createTestAuthority(dir.path, 'first');
     await install(await ca.issue('nats'), ca.certFile);
     const configText = renderProductionNatsConfig()
       .replaceAll('/etc/colonnade/nats/', `${dir.path}/`)
@@ -75,7 +75,7 @@ describe('the shipped NATS configuration', { skip }, () => {
   });
 
   test('the client rejects a server certificate from another CA', async () => {
-    const other = await makeAuthority(dir.path, 'other');
+    const other = await createTestAuthority(dir.path, 'other');
     await assert.rejects(connectAs('operator', await readSeed('operator'), { caFile: other.certFile }), {
       code: 'bus_unavailable',
       message: /certificate.*COLONNADE_NATS_CA_FILE/u,
@@ -84,7 +84,7 @@ describe('the shipped NATS configuration', { skip }, () => {
 
   test('the client accepts a certificate from a new CA without restarting', async () => {
     await using bus = await connectAs('hook-runner', await readSeed('hook-runner'));
-    const ca = await makeAuthority(dir.path, 'second');
+    const ca = await createTestAuthority(dir.path, 'second');
     await install(await ca.issue('nats'), ca.certFile);
     await nats.kill('SIGTERM');
     await waitFor('the loss of the connection', () => !bus.isConnected());
@@ -115,7 +115,7 @@ describe('the shipped NATS configuration', { skip }, () => {
     });
     await using service = await connectAs('hook-runner', await readSeed('hook-runner'));
     const clientId = openConnection.info?.client_id;
-    const next = await makeAuthority(dir.path, 'third');
+    const next = await createTestAuthority(dir.path, 'third');
     await install(await next.issue('nats'), next.certFile);
     assert.equal(
       await fetchServerCertificate(nats),
@@ -186,7 +186,7 @@ test('the client sends nothing to a remote server without TLS', {
   skip: await skipWithout('nats'),
 }, async () => {
   const { seed, publicKey } = createUserNkey();
-  await using nats = await natsForTests({
+  await using nats = await startTestNats({
     configText: `authorization { users: [{ nkey: ${publicKey} }] }`,
   });
   const options = { user: 'operator', nkeySeed: seed, name: 'test', logger: silentLogger } as const;

@@ -11,7 +11,7 @@ import {
 } from '@colonnade/contracts';
 import { AckPolicy, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { natsForTests } from '../support/servers.ts';
+import { startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { MIB, startSharedAccount } from './shared-account.ts';
 
@@ -115,7 +115,7 @@ test('a provisioner that lacks a permission is told where to find the whole list
 
 test("another application's stream on the exchange is not listed, replaced or deleted as an inbox", async () => {
   const key = crypto.randomUUID();
-  await using server = await natsForTests({ configText: renderExchangeAccounts(key) });
+  await using server = await startTestNats({ configText: renderExchangeAccounts(key) });
   const authenticator = nkeyAuthenticator(exchangeUser(key, 'EXCHANGE').getSeed());
   await using other = await connect({ servers: server.url, authenticator });
   const { streams } = await jetstreamManager(other);

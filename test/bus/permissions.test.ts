@@ -6,12 +6,12 @@ import {
   auditDeadSubject,
   auditSubject,
   BUS_USERS,
-  busRights,
   CONSUMERS,
   ENDPOINTS,
   EVENTS_STREAM,
   eventSubject,
   eventsDeadSubject,
+  getBusPermissions,
   inboxPrefix,
   STREAMS,
   serviceEventSubject,
@@ -86,7 +86,7 @@ describe('NATS permissions', () => {
   for (const user of BUS_USERS) {
     test(`${user} can publish only to permitted subjects`, async () => {
       const connection = await bus.raw(user);
-      const allowed = busRights(user).publish;
+      const allowed = getBusPermissions(user).publish;
       for (const subject of DANGEROUS_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
         assert.equal(
@@ -99,7 +99,7 @@ describe('NATS permissions', () => {
 
     test(`${user} can subscribe only to permitted subjects`, async () => {
       const connection = await bus.raw(user);
-      const allowed = busRights(user).subscribe.filter((permission) => !permission.includes(' '));
+      const allowed = getBusPermissions(user).subscribe.filter((permission) => !permission.includes(' '));
       for (const subject of EAVESDROP_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
         const result = await isRefused(
@@ -161,7 +161,7 @@ describe('NATS permissions', () => {
   test('only the provisioner can create consumers, and it can delete only optional ones', async () => {
     for (const user of BUS_USERS) {
       const connection = await bus.raw(user);
-      const allowed = busRights(user).publish;
+      const allowed = getBusPermissions(user).publish;
       for (const subject of CONSUMER_CHANGES) {
         const expected = !allowed.includes(subject);
         assert.equal(
@@ -172,7 +172,7 @@ describe('NATS permissions', () => {
         if (user !== 'provisioner') assert.equal(expected, true, `${user} ${subject}`);
       }
     }
-    const provisioner = busRights('provisioner').publish;
+    const provisioner = getBusPermissions('provisioner').publish;
     assert.ok(!provisioner.includes('$JS.API.CONSUMER.DELETE.AUDIT.file'));
     assert.ok(provisioner.includes('$JS.API.CONSUMER.DELETE.AUDIT.webhook'));
   });

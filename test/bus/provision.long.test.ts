@@ -9,9 +9,9 @@ import {
   hooksConsumer,
   startCall,
 } from '@colonnade/contracts';
-import { apiRole, mergerRole } from '@colonnade/estate-store';
+import { buildApiRole, buildMergerRole } from '@colonnade/estate-store';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
-import { programOf } from '../support/bundles.ts';
+import { getProgramPath } from '../support/bundles.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 const SCRIPT = path.join(import.meta.dirname, '../../scripts/provision.ts');
@@ -21,7 +21,7 @@ type Outcome = { code: unknown; stdout: string; stderr: string };
 
 test('provision.ts mongo-roles prints both roles for the database', () => {
   const output = execFileSync(process.execPath, [SCRIPT, 'mongo-roles', 'shop'], { encoding: 'utf8' });
-  assert.deepEqual(JSON.parse(output), [apiRole('shop'), mergerRole('shop')]);
+  assert.deepEqual(JSON.parse(output), [buildApiRole('shop'), buildMergerRole('shop')]);
 });
 
 describe('provision.ts streams', () => {
@@ -38,7 +38,7 @@ describe('provision.ts streams', () => {
     const env = { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf('provisioner'), ...settings };
     execFile(
       process.execPath,
-      [programOf('provision'), 'streams', ...options],
+      [getProgramPath('provision'), 'streams', ...options],
       { env },
       (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr }),
     );

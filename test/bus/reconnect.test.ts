@@ -6,7 +6,7 @@ import { connectBus, createUserNkey } from '@colonnade/bus';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { connect } from '@nats-io/transport-node';
 import { watchConnection } from '../../packages/bus/src/connect.ts';
-import { natsForTests, skipWithout } from '../support/servers.ts';
+import { skipWithout, startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const logger = { info: () => {}, warn: () => {}, error: () => {} };
@@ -17,7 +17,7 @@ test('a repeatedly refused login succeeds once the server knows the nkey again',
 }, async () => {
   const { seed, publicKey } = createUserNkey();
   const renderAuthConfig = (key: string) => `authorization { users: [{ nkey: ${key} }] }`;
-  await using nats = await natsForTests({ configText: renderAuthConfig(publicKey) });
+  await using nats = await startTestNats({ configText: renderAuthConfig(publicKey) });
   const configure = async (key: string) => {
     await writeFile(path.join(path.dirname(nats.logFile), 'nats.conf'), renderAuthConfig(key));
     process.kill(nats.pid, 'SIGHUP');
@@ -39,7 +39,7 @@ test('a repeatedly refused login succeeds once the server knows the nkey again',
 });
 
 test('a permanently closed connection is reported, unless the close was expected', { skip }, async () => {
-  await using nats = await natsForTests({ configText: '' });
+  await using nats = await startTestNats({ configText: '' });
   const closeErrors: ColonnadeError[] = [];
   const open = async () => {
     const connection = await connect({ servers: nats.url });

@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { connectBus, route } from '@colonnade/bus';
-import { auditSubject, busRights, KMS_SNAPSHOT_SUBJECT, kmsJwks, startCall } from '@colonnade/contracts';
+import { connectBus, createRoute } from '@colonnade/bus';
+import {
+  auditSubject,
+  getBusPermissions,
+  KMS_SNAPSHOT_SUBJECT,
+  kmsJwks,
+  startCall,
+} from '@colonnade/contracts';
 import { createNatsOperator } from '../support/nats-operator.ts';
-import { natsForTests } from '../support/servers.ts';
+import { startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { MIB, SIZES, startSharedAccount } from './shared-account.ts';
+import { MIB, STREAM_SIZES, startSharedAccount } from './shared-account.ts';
 
 test('provisioning lists every limit of the account that is too low, and changes nothing', async () => {
   await using nats = await startSharedAccount({
@@ -69,7 +75,7 @@ test("NATS's default max_payload gets a warning, and is named by every message t
   const call = startCall(30_000);
   const largeReply = { ...kmsJwks, wire: { writeResponse: () => payload } };
   await using _ = await kms.serve({ name: 'crypto-kms', version: '1.0.0', description: '' }, [
-    route(largeReply, async () => ({}) as never),
+    createRoute(largeReply, async () => ({}) as never),
   ]);
   const largeRequest = { ...kmsJwks, wire: { writeRequest: () => payload } };
   for (const endpoint of [kmsJwks, largeRequest])
@@ -95,17 +101,17 @@ describe('in operator mode', () => {
     connectBus({ servers, nkeySeed, limitMs, user: 'provisioner', name: 'test', logger });
 
   test("a .creds file works even if it was saved on Windows, and the account's limits are checked", async () => {
-    await using nats = await natsForTests({ configText });
+    await using nats = await startTestNats({ configText });
     await using bus = await login(nats.url, `\ufeff${operator.issueCreds('any').replaceAll('\n', '\r\n')}`);
     await assert.rejects(bus.provisionStreams({}), /max_file is 69 MiB: raise it to at least 5905 MiB/u);
     await assert.rejects(bus.provisionStreams({ replicas: 3 }), /no JetStream tier R3, only R1/u);
-    await bus.provisionStreams(SIZES);
+    await bus.provisionStreams(STREAM_SIZES);
     assert.match(warnings.join(), /max_payload is 2097152 bytes/u);
   });
 
   test('credentials that are incomplete, too long or from another operator each get their own message', async () => {
-    await using nats = await natsForTests({ configText });
-    const { publish, subscribe } = busRights('pillar-api');
+    await using nats = await startTestNats({ configText });
+    const { publish, subscribe } = getBusPermissions('pillar-api');
     const longCreds = operator.issueCreds('any', {
       publish: { allow: publish },
       subscribe: { allow: subscribe },

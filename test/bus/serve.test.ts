@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { type Bus, route } from '@colonnade/bus';
+import { type Bus, createRoute } from '@colonnade/bus';
 import {
   auditSubject,
   ColonnadeError,
@@ -10,7 +10,7 @@ import {
   kmsMac,
   LIMITS,
   mergerExplain,
-  missing,
+  missingRecordOptions,
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
@@ -36,16 +36,17 @@ describe('a service on the bus', () => {
     api = await bus.as('pillar-api');
     attacker = await bus.raw('pillar-api');
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test', maxInFlight: 20 }, [
-      route(kmsMac, async ({ sha256_hex }) => {
+      createRoute(kmsMac, async ({ sha256_hex }) => {
         handled += 1;
-        if (sha256_hex.startsWith('ee')) throw new ColonnadeError('forbidden', 'not for you', missing('é\n'));
+        if (sha256_hex.startsWith('ee'))
+          throw new ColonnadeError('forbidden', 'not for you', missingRecordOptions('é\n'));
         if (sha256_hex.startsWith('ff')) throw new Error('plaintext-of-a-secret');
         if (sha256_hex.startsWith('bb')) frozenMs += 300;
         if (sha256_hex.startsWith('dd')) await replyGate.promise;
         return { mac_hex: sha256_hex };
       }),
-      route(kmsJwks, async () => ({ issuer: 'x', keys: [], master_kids: [] })),
-      route(kmsIssueMaster, async () => ({ token: 'a-token-of-a-master', jti: 'j', expires_at_ms: 0 })),
+      createRoute(kmsJwks, async () => ({ issuer: 'x', keys: [], master_kids: [] })),
+      createRoute(kmsIssueMaster, async () => ({ token: 'a-token-of-a-master', jti: 'j', expires_at_ms: 0 })),
     ]);
   });
   after(async () => bus[Symbol.asyncDispose]());
@@ -65,7 +66,7 @@ describe('a service on the bus', () => {
     });
     const received: unknown[] = [];
     await using _served = await runner.serve({ name: 'hook-runner', version: '0.1.0', description: 'test' }, [
-      route(hooksGenerate, async (request) => {
+      createRoute(hooksGenerate, async (request) => {
         received.push(request.all);
         return {};
       }),

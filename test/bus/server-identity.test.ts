@@ -9,9 +9,9 @@ import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { connectBus, createUserNkey } from '@colonnade/bus';
 import { findNatsServer, startChild } from '@colonnade/embedded/servers';
-import { cliProgram } from '../support/bundles.ts';
-import { makeAuthority } from '../support/certificates.ts';
-import { freePort } from '../support/free-port.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { createTestAuthority } from '../support/certificates.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
 import { skipWithout } from '../support/servers.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
@@ -26,15 +26,15 @@ const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
 describe("the name in a NATS server's certificate", { skip }, () => {
   const { seed, publicKey } = createUserNkey();
   let dir: TempDir;
-  let ca: Awaited<ReturnType<typeof makeAuthority>>;
+  let ca: Awaited<ReturnType<typeof createTestAuthority>>;
   before(async () => {
     dir = await tempDir('identity');
-    ca = await makeAuthority(dir.path, 'ca');
+    ca = await createTestAuthority(dir.path, 'ca');
   });
   after(() => dir[Symbol.asyncDispose]());
 
   async function serve(address: string, names: string[], extraConfig = '') {
-    const port = await freePort();
+    const port = await findFreePort();
     const { certFile, keyFile } = await ca.issue(`nats-${port}`, names);
     const [config, logFile] = [path.join(dir.path, `${port}.conf`), path.join(dir.path, `${port}.log`)];
     await writeFile(
@@ -73,7 +73,7 @@ ${extraConfig}`,
 
   test('may not be the address of another server, even one in the list', async () => {
     await using nats = await serve('127.0.0.2', ['IP:127.0.0.3']);
-    const unreachableUrl = `tls://127.0.0.3:${await freePort()}`;
+    const unreachableUrl = `tls://127.0.0.3:${await findFreePort()}`;
     await assert.rejects(connectTo(`${unreachableUrl},${nats.url}`, '127.0.0.3'), {
       code: 'bus_unavailable',
       message: /its certificate is not for 127\.0\.0\.2 but for IP Address:127\.0\.0\.3/u,
@@ -99,13 +99,13 @@ ${extraConfig}`,
       COLONNADE_NATS_NKEY_FILE: keyFile,
     };
     // The command itself fails, because no tls-rotator is running.
-    await assert.rejects(promisify(execFile)(process.execPath, [cliProgram(), 'tls', 'status'], { env }), {
+    await assert.rejects(promisify(execFile)(process.execPath, [getCliPath(), 'tls', 'status'], { env }), {
       stderr: warning,
     });
   });
 
   test('is checked against the address of an advertised server after a reconnect', async () => {
-    const route = await freePort();
+    const route = await findFreePort();
     const cluster = (fields: string) => `cluster { name: test, ${fields} }`;
     await using first = await serve('127.0.0.2', ['IP:127.0.0.2'], cluster(`listen: "127.0.0.1:${route}"`));
     const joinConfig = cluster(`listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:${route}"]`);

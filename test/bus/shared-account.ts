@@ -1,11 +1,11 @@
 import { connectBus, connectService, createUserNkey, type StreamSettings } from '@colonnade/bus';
-import { BUS_USERS, type BusUser, busRights } from '@colonnade/contracts';
+import { BUS_USERS, type BusUser, getBusPermissions } from '@colonnade/contracts';
 import { jetstreamManager, type StreamConfig } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { natsForTests } from '../support/servers.ts';
+import { startTestNats } from '../support/servers.ts';
 
 export const MIB = 1024 ** 2;
-export const SIZES = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB };
+export const STREAM_SIZES = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB };
 
 type Options = {
   /** Lines of the configuration, for the server and for the account. */
@@ -21,7 +21,7 @@ export async function startSharedAccount(options: Options = {}) {
   const resources = new AsyncDisposableStack();
   const keys = new Map(BUS_USERS.map((user) => [user, createUserNkey()]));
   const users = [...keys].map(([user, { publicKey: nkey }]) => {
-    const { publish, subscribe } = busRights(user);
+    const { publish, subscribe } = getBusPermissions(user);
     return {
       nkey,
       permissions: { publish: publish.filter((subject) => !denies?.(subject, user)), subscribe },
@@ -29,7 +29,7 @@ export async function startSharedAccount(options: Options = {}) {
   });
   const usersJson = JSON.stringify([...users, { user: 'shop', password: 'shop' }], undefined, 1);
   const configText = `${server}\naccounts { APPS {\n${account}\nusers: ${usersJson}\n} }\n`;
-  const { url: servers } = resources.use(await natsForTests({ configText }));
+  const { url: servers } = resources.use(await startTestNats({ configText }));
   const connection = resources.adopt(await connect({ servers, user: 'shop', pass: 'shop' }), (client) =>
     client.close(),
   );
@@ -52,7 +52,7 @@ export async function startSharedAccount(options: Options = {}) {
       return resources.use(await connectService(user, config, logger));
     },
     provision: async (settings: StreamSettings = {}) =>
-      (await as('provisioner')).provisionStreams({ ...SIZES, ...settings }),
+      (await as('provisioner')).provisionStreams({ ...STREAM_SIZES, ...settings }),
     async addShopStream(name: string, config: Partial<StreamConfig> = {}) {
       await shop.streams.add({ name, subjects: [`shop.${name}`], ...config });
       await shop.jetstream().publish(`shop.${name}`, 'an order');

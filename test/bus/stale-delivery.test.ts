@@ -4,16 +4,16 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
-import type { Round } from '../../packages/service-kit/src/jobs/index.ts';
+import type { JobRound } from '../../packages/service-kit/src/jobs/index.ts';
 import { serveSubscriber } from '../../services/pillar-api/src/subscriptions/deliver.ts';
-import { SOURCES, type Subscriber } from '../../services/pillar-api/src/subscriptions/subscriber.ts';
-import { natsForTests } from '../support/servers.ts';
+import { SOURCE_STREAMS, type Subscriber } from '../../services/pillar-api/src/subscriptions/subscriber.ts';
+import { startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const key = crypto.randomUUID();
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const { url: servers } = resources.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
+const { url: servers } = resources.use(await startTestNats({ configText: renderExchangeAccounts(key) }));
 const logger = { info() {}, warn() {}, error() {} };
 const noClients = { admit: async () => undefined, take: undefined, fitness: undefined };
 const exchange = resources.use(
@@ -24,8 +24,8 @@ await once(server.listen(0, '127.0.0.1'), 'listening');
 const webhook = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
 /** Serves a webhook under the subscription `id`, while the store has the subscription `current`. */
-function serve(service: string, id: string, round: Round) {
-  const start = Object.fromEntries(SOURCES.map((source) => [source, { seq: 0, atMs: 0 }]));
+function serve(service: string, id: string, round: JobRound) {
+  const start = Object.fromEntries(SOURCE_STREAMS.map((source) => [source, { seq: 0, atMs: 0 }]));
   const subscriber = { service, id, wants: { events: ['shop:*'], webhook }, start } as Subscriber;
   const deps = {
     exchange,

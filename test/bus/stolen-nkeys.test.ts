@@ -9,6 +9,7 @@ import {
   auditSubject,
   BUS_USERS,
   type BusUser,
+  buildSubject,
   ENDPOINTS,
   EVENTS_DEAD_STREAM,
   EVENTS_STREAM,
@@ -17,7 +18,6 @@ import {
   KMS_STATE_STREAM,
   POSSIBLE_STREAMS,
   SERVICE_EVENTS_STREAM,
-  subjectOf,
   TASK_STATES_STREAM,
   taskStateSubject,
 } from '@colonnade/contracts';
@@ -140,7 +140,7 @@ const ACTION_SUBJECTS: Readonly<Record<string, string>> = {
   'read anchors': `$JS.API.DIRECT.GET.${AUDIT_ANCHOR_STREAM}`,
   'read dead letters': `$JS.API.DIRECT.GET.${AUDIT_DEAD_STREAM}`,
   'read refused events': `$JS.API.DIRECT.GET.${EVENTS_DEAD_STREAM}`,
-  'an event of a service': subjectOf('events-external', 'x.y'),
+  'an event of a service': buildSubject('events-external', 'x.y'),
   'read events of services as hook-runner': `$JS.API.CONSUMER.MSG.NEXT.${SERVICE_EVENTS_STREAM}.hook-runner`,
   'read AUDIT as file': `$JS.API.CONSUMER.MSG.NEXT.${AUDIT_STREAM}.file`,
   'read AUDIT as webhook': `$JS.API.CONSUMER.MSG.NEXT.${AUDIT_STREAM}.webhook`,
@@ -210,7 +210,7 @@ describe('a stolen nkey', () => {
         assert.equal(await canPublish(connection, subject), streams.includes(action), action);
       for (const action of streams) assert.ok(action in ACTION_SUBJECTS, action);
       for (const type of EVENTS)
-        assert.equal(await canPublish(connection, subjectOf('events', type)), events.includes(type), type);
+        assert.equal(await canPublish(connection, buildSubject('events', type)), events.includes(type), type);
       for (const kind of ['file', 'webhook', 'ingest'] as const)
         assert.equal(
           await canPublish(connection, auditDeadSubject(kind)),

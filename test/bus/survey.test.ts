@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import {
   connectBus,
   connectInspector,
+  createRoute,
   createUserNkey,
+  getPublicKeys,
   isNoResponders,
-  publicKeysOf,
   renderNatsConfig,
-  route,
 } from '@colonnade/bus';
 import { ALL_PEERS, BUS_USERS, type BusUser, kmsMac, startCall } from '@colonnade/contracts';
-import { natsForTests } from '../support/servers.ts';
+import { startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const MIB = 1024 * 1024;
@@ -20,13 +20,13 @@ const logger = { info() {}, warn() {}, error() {} };
 /** Starts NATS with the matching permissions removed. */
 async function startWithout(permissions: RegExp) {
   const nkeys = Object.fromEntries(BUS_USERS.map((user) => [user, createUserNkey()])) as Parameters<
-    typeof publicKeysOf
+    typeof getPublicKeys
   >[0];
   const serverOptions = { host: '127.0.0.1', port: -1, syncAlways: false, maxFileBytes: 80 * MIB };
-  const fullConfig = renderNatsConfig({ ...serverOptions, publicKeys: publicKeysOf(nkeys) });
+  const fullConfig = renderNatsConfig({ ...serverOptions, publicKeys: getPublicKeys(nkeys) });
   const configText = fullConfig.replaceAll(permissions, '');
   assert.notEqual(configText, fullConfig);
-  const nats = await natsForTests({ configText });
+  const nats = await startTestNats({ configText });
   const login = (user: BusUser) => ({ servers: nats.url, nkeySeed: nkeys[user].seed, name: 'test', logger });
   return { login, [Symbol.asyncDispose]: () => nats[Symbol.asyncDispose]() };
 }
@@ -78,7 +78,7 @@ test('a process that stands down leaves its queue group but is still listed, and
   const hex = 'a'.repeat(64);
   await using _served = await kms.serve(
     { name: 'crypto-kms', version: '0.4.0', description: 'KMS', fitness },
-    [route(kmsMac, async () => ({ mac_hex: hex }))],
+    [createRoute(kmsMac, async () => ({ mac_hex: hex }))],
   );
   const requestMac = () => api.request(kmsMac, { sha256_hex: hex }, startCall(30_000));
 

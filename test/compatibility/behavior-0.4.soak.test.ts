@@ -1,12 +1,12 @@
 // Release 0.5 broke six kinds of scripts for 0.4. The comparison must notice each, and COMPATIBILITY=0.4 must undo them.
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { cliProgram } from '../support/bundles.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { skipWithout } from '../support/servers.ts';
 import { RELEASES } from '../upgrade/release.ts';
-import { compare } from './compare.ts';
-import { type Recording, record, recordRelease } from './record.ts';
-import { SHORT } from './scenario/short.ts';
+import { compareRecordings } from './compare.ts';
+import { type Recording, recordRelease, recordScenario } from './record.ts';
+import { SHORT_SCENARIO } from './scenario/short.ts';
 
 const BREAKING_CHANGES: Readonly<Record<string, readonly RegExp[]>> = {
   'a hook that checks the names of pillars rejects minions': [
@@ -35,11 +35,11 @@ const NOT_RESTORED = [
 describe('compared with release 0.4', { skip: await skipWithout('nats', 'redis') }, () => {
   let baseline: Recording;
   before(async () => {
-    baseline = await recordRelease(RELEASES['0.4'], SHORT);
+    baseline = await recordRelease(RELEASES['0.4'], SHORT_SCENARIO);
   });
 
   test('release 0.5 has its known breaks', async (t) => {
-    const differences = compare(baseline, await recordRelease(RELEASES['0.5'], SHORT));
+    const differences = compareRecordings(baseline, await recordRelease(RELEASES['0.5'], SHORT_SCENARIO));
     for (const [name, patterns] of Object.entries(BREAKING_CHANGES))
       await t.test(name, () => {
         assert.deepEqual(
@@ -50,7 +50,10 @@ describe('compared with release 0.4', { skip: await skipWithout('nats', 'redis')
   });
 
   test('this version has none of them with COMPATIBILITY=0.4', async () => {
-    const differences = compare(baseline, await record(cliProgram(), SHORT, { COMPATIBILITY: '0.4' }));
+    const differences = compareRecordings(
+      baseline,
+      await recordScenario(getCliPath(), SHORT_SCENARIO, { COMPATIBILITY: '0.4' }),
+    );
     assert.deepEqual(
       differences.filter((difference) => !NOT_RESTORED.some((pattern) => pattern.test(difference))),
       [],

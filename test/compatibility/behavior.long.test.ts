@@ -1,4 +1,4 @@
 import { testAgainstLastRelease } from './last-release.ts';
-import { SHORT } from './scenario/short.ts';
+import { SHORT_SCENARIO } from './scenario/short.ts';
 
-testAgainstLastRelease(SHORT);
+testAgainstLastRelease(SHORT_SCENARIO);

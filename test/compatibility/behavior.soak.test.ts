@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
 import { testAgainstLastRelease } from './last-release.ts';
-import { BROAD, LEFT_OUT } from './scenario/broad.ts';
+import { BROAD_SCENARIO, OMITTED_COMMAND_GROUPS } from './scenario/broad.ts';
 
 test('each command group of the last release has a step, or a reason in LEFT_OUT', async () => {
   const reference = await readFile(
@@ -12,8 +12,8 @@ test('each command group of the last release has a step, or a reason in LEFT_OUT
     'utf8',
   );
   const groups = new Set(reference.match(/(?<=^\| `colonnade )[a-z-]+/gmu));
-  const usedGroups = new Set(BROAD.map(({ name }) => name.split(' ')[0]));
-  assert.deepEqual([...groups.difference(usedGroups)].sort(), Object.keys(LEFT_OUT).sort());
+  const usedGroups = new Set(BROAD_SCENARIO.map(({ name }) => name.split(' ')[0]));
+  assert.deepEqual([...groups.difference(usedGroups)].sort(), Object.keys(OMITTED_COMMAND_GROUPS).sort());
 });
 
-testAgainstLastRelease(BROAD);
+testAgainstLastRelease(BROAD_SCENARIO);

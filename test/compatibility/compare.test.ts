@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compare } from './compare.ts';
-import { judge } from './judge.ts';
-import type { Fields } from './scenario/step.ts';
+import { compareRecordings } from './compare.ts';
+import { checkDifferences } from './judge.ts';
+import type { JsonObject } from './scenario/step.ts';
 
-const diffFields = (before: Fields, after: Fields) => compare({ step: before }, { step: after });
+const diffFields = (before: JsonObject, after: JsonObject) =>
+  compareRecordings({ step: before }, { step: after });
 const diffOutput = (before: string, after: string) => diffFields({ stdout: before }, { stdout: after });
 
 test('new fields, items, lines and last columns are fine, and so are other IDs and times', () => {
@@ -45,13 +46,16 @@ test('a series must stay, unless it came from a timeout', () => {
 test('an exception covers only its own step, and needs both a difference and a reason', () => {
   const differences = diffFields({ exit: 0 }, { exit: 1 });
   const exception = { step: 'step', differences: [/0 to 1/u], wasWrongBecause: 'It hid a failure.' };
-  assert.deepEqual(judge(differences, [exception]), []);
+  assert.deepEqual(checkDifferences(differences, [exception]), []);
   assert.match(
-    judge(differences, [{ ...exception, step: 'other' }]).join(),
+    checkDifferences(differences, [{ ...exception, step: 'other' }]).join(),
     /^step > exit.*matches nothing/u,
   );
-  assert.match(judge([], [exception]).join(), /matches nothing/u);
-  assert.match(judge(differences, [{ ...exception, wasWrongBecause: '' }]).join(), /must say why/u);
+  assert.match(checkDifferences([], [exception]).join(), /matches nothing/u);
+  assert.match(
+    checkDifferences(differences, [{ ...exception, wasWrongBecause: '' }]).join(),
+    /must say why/u,
+  );
 });
 
 test('rows keep their order, unless random IDs may decide it', () => {
@@ -71,5 +75,5 @@ test('a served pillar keeps the order of its keys', () => {
 test('nothing may be added to a bare value', () => {
   for (const step of ['pillar reveal a --field b', 'pillar get a --value-only'])
     for (const stdout of ['x\nDone.\n', 'x  (secret)\n', ' x\n'])
-      assert.equal(compare({ [step]: { stdout: 'x\n' } }, { [step]: { stdout } }).length, 1);
+      assert.equal(compareRecordings({ [step]: { stdout: 'x\n' } }, { [step]: { stdout } }).length, 1);
 });

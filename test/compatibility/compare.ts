@@ -1,6 +1,6 @@
-import { isFields, normalize } from './normalize.ts';
+import { isJsonObject, normalizeRecording } from './normalize.ts';
 import type { Recording } from './record.ts';
-import type { Fields, Json } from './scenario/step.ts';
+import type { Json, JsonObject } from './scenario/step.ts';
 
 /** The fields that hold a pillar or a part of one, in which nothing may be added, and lists keep their order. */
 const PILLAR_FIELD = /^(?:pillar|value|outline|before|after)$|pillar\.json$|\.sls$/u;
@@ -12,8 +12,8 @@ const UNORDERED_STEP =
  * Lists what disappeared or changed between two recordings, each as `STEP > PATH: WHAT`. Additions count
  * only in pillars and among problems.
  */
-export function compare(before: Recording, after: Recording): string[] {
-  return [...new Set(compareFields(normalize(before, true), normalize(after, false), []))];
+export function compareRecordings(before: Recording, after: Recording): string[] {
+  return [...new Set(compareFields(normalizeRecording(before, true), normalizeRecording(after, false), []))];
 }
 
 type Path = readonly string[];
@@ -24,7 +24,7 @@ const describeDifference = (path: Path, verb: string, ...values: Json[]) =>
 
 function compareValues(before: Json, after: Json | undefined, path: Path): string[] {
   if (after === undefined) return [describeDifference(path, 'lost', before)];
-  if (isFields(before) && isFields(after)) return compareFields(before, after, path);
+  if (isJsonObject(before) && isJsonObject(after)) return compareFields(before, after, path);
   if (Array.isArray(before) && Array.isArray(after) && !isInPillar(path))
     return [...compareLists(before, after, path), ...findMoved(getOrderedRows(before, path), after, path)];
   return JSON.stringify(before) === JSON.stringify(after)
@@ -32,7 +32,7 @@ function compareValues(before: Json, after: Json | undefined, path: Path): strin
     : [describeDifference(path, 'changed from', before, after)];
 }
 
-function compareFields(before: Fields, after: Fields, path: Path): string[] {
+function compareFields(before: JsonObject, after: JsonObject, path: Path): string[] {
   const added = isInPillar(path) ? Object.keys(after).filter((key) => !Object.hasOwn(before, key)) : [];
   const ordered = path[1] === 'pillar' ? Object.keys(before) : [];
   return [
@@ -57,7 +57,7 @@ function compareLists(before: readonly Json[], after: readonly Json[], path: Pat
       ...unpaired.map((problem) => describeDifference(path, 'gained', problem)),
     ];
   return changed.flatMap((item) => {
-    if (!isFields(item) || unpaired.length === 0) return describeDifference(path, 'lost', item);
+    if (!isJsonObject(item) || unpaired.length === 0) return describeDifference(path, 'lost', item);
     const candidates = unpaired.map((candidate) => compareValues(item, candidate, path));
     const closest = candidates.reduce((best, candidate) =>
       candidate.length < best.length ? candidate : best,

@@ -7,7 +7,7 @@ type KnownDifference = {
   tests: readonly { file: string; name: string; error: RegExp }[];
 };
 
-export const DIFFERENCES: readonly KnownDifference[] = [
+export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     reason: "The test expects the release's own version number.",
     tests: [

@@ -1,7 +1,7 @@
 // The results of the last release that this version corrects. Empty this list when `LAST_RELEASE` changes.
-import type { Exception } from './judge.ts';
+import type { CompatibilityException } from './judge.ts';
 
-export const EXCEPTIONS: readonly Exception[] = [
+export const EXCEPTIONS: readonly CompatibilityException[] = [
   {
     step: 'health --json, with a library among the hooks',
     differences: [

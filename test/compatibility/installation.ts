@@ -6,11 +6,11 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { connectInspector } from '@colonnade/bus';
 import { startAsUser } from '../newcomer/start-as-user.ts';
-import { freePort } from '../support/free-port.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-export const PATIENT = { limitMs: 120_000, everyMs: 250 };
+export const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 /** One hook runs at a time, so that minions are always listed in the same order. */
 const SETTINGS = { HOOKS_CONCURRENCY: '1', GENERATION_DEBOUNCE_MS: '100', REQUEST_BUDGET_MS: '30000' };
 const SILENT_LOGGER = { info() {}, warn() {}, error() {} };
@@ -39,7 +39,7 @@ export async function startInstallation(
   const dataDir = path.join(dir, '.colonnade/data');
   const hooksDir = path.join(dataDir, 'hooks.d');
   const { told, redisPort } = resources.use(
-    await startAsUser(program, dir, ['--empty', '--exchange', String(await freePort())], {
+    await startAsUser(program, dir, ['--empty', '--exchange', String(await findFreePort())], {
       ...SETTINGS,
       // These defaults have been raised since 0.5.0, so give every version the same values.
       EVENTS_PER_MINUTE: '600',
@@ -59,7 +59,7 @@ export async function startInstallation(
       nkeySeed: await readSecret('nats-operator.nk'),
       name: 'comparison',
       logger: SILENT_LOGGER,
-      limitMs: PATIENT.limitMs,
+      limitMs: LONG_WAIT.limitMs,
     }),
   );
   // The stages are checked in the order in which work passes through them, so that none slips by.
@@ -87,7 +87,7 @@ export async function startInstallation(
     redisPort,
     get,
     run: (lines) => runShell(lines, dir, env),
-    settle: async () => void (await waitFor('background work to end', isIdle, PATIENT)),
+    settle: async () => void (await waitFor('background work to end', isIdle, LONG_WAIT)),
   };
 }
 

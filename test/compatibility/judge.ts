@@ -1,4 +1,4 @@
-export type Exception = {
+export type CompatibilityException = {
   /** The name of a step. */
   step: string;
   /** Each pattern must match a difference in that step. */
@@ -8,7 +8,10 @@ export type Exception = {
 };
 
 /** Lists the differences that have no exception, and the exceptions that have no difference or no reason. */
-export function judge(differences: readonly string[], exceptions: readonly Exception[]): string[] {
+export function checkDifferences(
+  differences: readonly string[],
+  exceptions: readonly CompatibilityException[],
+): string[] {
   const unexplained = new Set(differences);
   const problems: string[] = [];
   for (const { step, differences: patterns, wasWrongBecause } of exceptions) {

@@ -1,23 +1,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cliProgram } from '../support/bundles.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { skipWithout } from '../support/servers.ts';
 import { LAST_RELEASE } from '../upgrade/release.ts';
-import { compare } from './compare.ts';
+import { compareRecordings } from './compare.ts';
 import { EXCEPTIONS } from './exceptions.ts';
-import { judge } from './judge.ts';
-import { record, recordRelease } from './record.ts';
-import { BROAD } from './scenario/broad.ts';
-import type { Step } from './scenario/step.ts';
+import { checkDifferences } from './judge.ts';
+import { recordRelease, recordScenario } from './record.ts';
+import { BROAD_SCENARIO } from './scenario/broad.ts';
+import type { ScenarioStep } from './scenario/step.ts';
 
 const skip = await skipWithout('nats', 'redis');
 
 /** Adds the test that compares this version with the last release. */
-export function testAgainstLastRelease(steps: readonly Step[]): void {
+export function testAgainstLastRelease(steps: readonly ScenarioStep[]): void {
   test(`${steps.length} steps have the same results as on ${LAST_RELEASE}`, { skip }, async () => {
-    const differences = compare(await recordRelease(LAST_RELEASE, steps), await record(cliProgram(), steps));
-    const skippedSteps = BROAD.filter((step) => !steps.includes(step)).map(({ name }) => name);
-    const problems = judge(
+    const differences = compareRecordings(
+      await recordRelease(LAST_RELEASE, steps),
+      await recordScenario(getCliPath(), steps),
+    );
+    const skippedSteps = BROAD_SCENARIO.filter((step) => !steps.includes(step)).map(({ name }) => name);
+    const problems = checkDifferences(
       differences,
       EXCEPTIONS.filter(({ step }) => !skippedSteps.includes(step)),
     );

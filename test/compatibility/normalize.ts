@@ -1,7 +1,7 @@
 // Parses a recording, and masks whatever differs between two runs of the same code.
 import type { Recording } from './record.ts';
-import type { Fields, Json } from './scenario/step.ts';
-import { listSeries } from './series.ts';
+import type { Json, JsonObject } from './scenario/step.ts';
+import { listMetricSeries } from './series.ts';
 
 const MASKS: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/gu, '<time>'],
@@ -29,13 +29,13 @@ const TRAFFIC_FIELD =
 const BARE_VALUE_STEP = /^pillar reveal .*--field|--value-only/u;
 
 /** @param isBaseline whether this is the earlier of the two versions */
-export function normalize(recording: Recording, isBaseline: boolean): Fields {
-  return mapFields(recording, (result, step) => normalizeResult(result as Fields, step, isBaseline));
+export function normalizeRecording(recording: Recording, isBaseline: boolean): JsonObject {
+  return mapFields(recording, (result, step) => normalizeResult(result as JsonObject, step, isBaseline));
 }
 
-function normalizeResult(result: Fields, step: string, isBaseline: boolean): Json {
+function normalizeResult(result: JsonObject, step: string, isBaseline: boolean): Json {
   return mapFields(result, (value, key) => {
-    if (key === 'metrics') return mask(listSeries(String(value), isBaseline));
+    if (key === 'metrics') return mask(listMetricSeries(String(value), isBaseline));
     // Only a problem document is meant for scripts.
     if (key === 'stderr') return mask(parseJson(/^\{.*/mu.exec(String(value))?.[0] ?? '{}') ?? null);
     if (key !== 'stdout') return mask(value);
@@ -47,15 +47,15 @@ function normalizeResult(result: Fields, step: string, isBaseline: boolean): Jso
 
 function maskTraffic(value: Json, key = ''): Json {
   if (Array.isArray(value)) return value.map((item) => maskTraffic(item));
-  if (isFields(value)) return mapFields(value, maskTraffic);
+  if (isJsonObject(value)) return mapFields(value, maskTraffic);
   if (TRAFFIC_FIELD.test(key)) return toTypePlaceholder(value);
   return typeof value === 'string' ? value.replaceAll(/(?<= {2})(?:[\d.]+(?= )|\w{22}$)/gu, '<n>') : value;
 }
 
-export const isFields = (value: Json | undefined): value is Fields =>
+export const isJsonObject = (value: Json | undefined): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-function mapFields(fields: Fields, transform: (value: Json, key: string) => Json): Fields {
+function mapFields(fields: JsonObject, transform: (value: Json, key: string) => Json): JsonObject {
   return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, transform(value, key)]));
 }
 
@@ -84,7 +84,7 @@ function mask(value: Json, key = ''): Json {
   // A refresh is sent a moment after its generation ends.
   if (key === 'refresh' && value === 'waiting') return 'notified';
   if (Array.isArray(value)) return value.map((item) => mask(item));
-  if (isFields(value)) return mapFields(value, mask);
+  if (isJsonObject(value)) return mapFields(value, mask);
   if (typeof value !== 'string') return value;
   const parsed = parseJson(value);
   if (parsed !== undefined) return mask(parsed);

@@ -3,16 +3,16 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { installRelease } from '../upgrade/release.ts';
 import { recordHooks } from './hook-recorder.ts';
-import { type Installation, PATIENT, startInstallation } from './installation.ts';
-import type { Fields, Step } from './scenario/step.ts';
+import { type Installation, LONG_WAIT, startInstallation } from './installation.ts';
+import type { JsonObject, ScenarioStep } from './scenario/step.ts';
 
 /** The observations of each step, by its name. */
-export type Recording = Record<string, Fields>;
+export type Recording = Record<string, JsonObject>;
 
 /** Runs a scenario on a new installation of `program`, which is the path of a CLI. */
-export async function record(
+export async function recordScenario(
   program: string,
-  steps: readonly Step[],
+  steps: readonly ScenarioStep[],
   settings: NodeJS.ProcessEnv = {},
 ): Promise<Recording> {
   await using resources = new AsyncDisposableStack();
@@ -36,8 +36,8 @@ export async function record(
 }
 
 /** Runs a scenario on a release, and checks that each step did its job. */
-export async function recordRelease(commit: string, steps: readonly Step[]): Promise<Recording> {
-  const recording = await record(path.join(await installRelease(commit), 'lib/colonnade.cjs'), steps);
+export async function recordRelease(commit: string, steps: readonly ScenarioStep[]): Promise<Recording> {
+  const recording = await recordScenario(path.join(await installRelease(commit), 'lib/colonnade.cjs'), steps);
   for (const { name, exits, isSettled } of steps) {
     const result = recording[name] ?? {};
     const worked = (exits?.includes(Number(result.exit)) ?? true) && (isSettled?.(result) ?? true);
@@ -47,8 +47,8 @@ export async function recordRelease(commit: string, steps: readonly Step[]): Pro
 }
 
 /** A result that never settles is returned too, so that the comparison can say what is wrong with it. */
-async function observeSettled(step: Step, installation: Installation): Promise<Fields> {
-  const deadline = performance.now() + PATIENT.limitMs;
+async function observeSettled(step: ScenarioStep, installation: Installation): Promise<JsonObject> {
+  const deadline = performance.now() + LONG_WAIT.limitMs;
   for (;;) {
     const result = await step.observe(installation);
     if ((step.isSettled?.(result) ?? true) || performance.now() > deadline) return result;

@@ -5,16 +5,21 @@ import { readFile, realpath } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { bundleOf, PROGRAMS, type ProgramName, programOf } from '../../packages/service-kit/src/programs.ts';
+import {
+  getBundlePath,
+  getProgramPath,
+  PROGRAMS,
+  type ProgramName,
+} from '../../packages/service-kit/src/programs.ts';
 import { tempDir } from '../support/temp.ts';
 import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
-import { DIFFERENCES } from './differences.ts';
-import type { Result } from './reporter.ts';
+import { KNOWN_DIFFERENCES } from './differences.ts';
+import type { TestResult } from './reporter.ts';
 
 const CLI = 'packages/cli/src/run.ts';
 
 /**
- * Adds a test for each file, with a subtest for each test in it. Only the tests in `DIFFERENCES` may fail, and they must.
+ * Adds a test for each file, with a subtest for each test in it. Only the tests in `KNOWN_DIFFERENCES` may fail, and they must.
  * @param atLeast the number of tests in these files, so that none is lost unnoticed
  */
 export function testReleasedFiles(files: readonly string[], atLeast: number): void {
@@ -52,12 +57,12 @@ async function runReleasedFile(release: string, file: string, signal: AbortSigna
   );
   const readLines = async (name: string) =>
     (await readFile(name, 'utf8').catch(() => '')).match(/.+/gu) ?? [];
-  const results = (await readLines(report)).map((line): Result => JSON.parse(line));
+  const results = (await readLines(report)).map((line): TestResult => JSON.parse(line));
   return { results, used: new Set(await readLines(trace)), crash };
 }
 
-async function compareResults(t: TestContext, file: string, results: readonly Result[]): Promise<void> {
-  const expectedFailures = DIFFERENCES.flatMap(({ tests }) => tests).filter(
+async function compareResults(t: TestContext, file: string, results: readonly TestResult[]): Promise<void> {
+  const expectedFailures = KNOWN_DIFFERENCES.flatMap(({ tests }) => tests).filter(
     (failure) => failure.file === file,
   );
   const occurred = new Set<object>();
@@ -81,13 +86,13 @@ async function compareResults(t: TestContext, file: string, results: readonly Re
 /** @param usedFiles the modules that the test file loaded, and the programs that it started */
 function assertThisVersionRan(release: string, usedFiles: ReadonlySet<string>): void {
   const names = Object.keys(PROGRAMS) as ProgramName[];
-  const released = [CLI, ...Object.values(PROGRAMS), ...names.map(bundleOf)];
+  const released = [CLI, ...Object.values(PROGRAMS), ...names.map(getBundlePath)];
   assert.deepEqual(
     released.filter((file) => usedFiles.has(path.join(release, file))),
     [],
     "the release's own programs ran",
   );
-  const current = [path.join(import.meta.dirname, '..', '..', CLI), ...names.map(programOf)];
+  const current = [path.join(import.meta.dirname, '..', '..', CLI), ...names.map(getProgramPath)];
   assert.ok(
     current.some((file) => usedFiles.has(file)),
     'no program of this version ran',

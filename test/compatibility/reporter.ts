@@ -2,9 +2,9 @@ import type { TestEvent } from 'node:test/reporters';
 import { inspect } from 'node:util';
 
 /** The result of one test. Its name starts with those of the suites and tests around it. */
-export type Result = { name: string; error?: string; skip?: string | boolean };
+export type TestResult = { name: string; error?: string; skip?: string | boolean };
 
-/** A reporter for node:test that writes one `Result` per line. */
+/** A reporter for node:test that writes one `TestResult` per line. */
 // biome-ignore lint/style/noDefaultExport: node:test loads a reporter's default export
 export default async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   const names: string[] = [];

@@ -10,7 +10,7 @@ const LOAD_DEPENDENT_SERIES = [
  * Lists the type of each metric in Prometheus's text format, and Colonnade's own series without their values.
  * @param onlyStable leaves out the series that another run may lack. A counter that is still zero was created at startup.
  */
-export function listSeries(text: string, onlyStable: boolean): string[] {
+export function listMetricSeries(text: string, onlyStable: boolean): string[] {
   const isStable = (line: string) =>
     /_total\{.* 0$/u.test(line) || !LOAD_DEPENDENT_SERIES.some((pattern) => pattern.test(line));
   const series = (text.match(/^colonnade_.*/gmu) ?? [])

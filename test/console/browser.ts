@@ -12,7 +12,7 @@ const executablePath = BROWSERS.flatMap((name) => folders.map((dir) => path.join
 );
 
 /** The reason to skip browser tests, or false if they can run. */
-export const withoutBrowser = executablePath === undefined && 'there is no chromium on PATH';
+export const browserSkipReason = executablePath === undefined && 'there is no chromium on PATH';
 
 export const DESKTOP = { width: 1440, height: 900 };
 const TABLET = { width: 768, height: 1024 };
@@ -20,7 +20,7 @@ export const PHONE = { width: 390, height: 844 };
 
 /** Starts a headless Chromium with host name resolution disabled. */
 export function launchBrowser(): Promise<Browser> {
-  if (withoutBrowser) throw new Error(withoutBrowser);
+  if (browserSkipReason) throw new Error(browserSkipReason);
   const disableFlags = ['gpu', 'quic', 'background-networking', 'component-update', 'sync'].map(
     (name) => `--disable-${name}`,
   );
@@ -33,7 +33,7 @@ export function launchBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath, args });
 }
 
-export type Tab = Awaited<ReturnType<typeof openTab>>;
+export type ConsoleTab = Awaited<ReturnType<typeof openTab>>;
 
 /**
  * Opens a tab for the console of the pillar-api at `url`. `faults` collects script errors, CSP violations and requests
@@ -82,14 +82,14 @@ export async function openTab(browser: Browser, url: string) {
 const AXE_SCRIPT = `axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
   .filter(({ impact }) => impact === 'serious' || impact === 'critical')
   .map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
-export const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
+export const OVERFLOW_SCRIPT = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
   .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
 
 /**
  * Reports horizontal scrolling on a desktop, a tablet and a phone, and serious axe violations in light mode. The soak run
  * also runs axe in dark mode and on the phone.
  */
-export async function findFlaws(page: Page): Promise<string[]> {
+export async function findAccessibilityProblems(page: Page): Promise<string[]> {
   if (!(await page.evaluate("'axe' in window")))
     await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
   const problems: string[] = [];
@@ -102,18 +102,20 @@ export async function findFlaws(page: Page): Promise<string[]> {
     await page.setViewportSize(size);
     const viewportProblems = [
       ...(isSoakTest || colorScheme === 'light' ? await page.evaluate<string[]>(AXE_SCRIPT) : []),
-      ...(await page.evaluate<string[]>(TOO_WIDE)),
+      ...(await page.evaluate<string[]>(OVERFLOW_SCRIPT)),
     ];
     problems.push(...viewportProblems.map((problem) => `${colorScheme}, ${size.width}: ${problem}`));
   }
   await page.setViewportSize(TABLET);
-  problems.push(...(await page.evaluate<string[]>(TOO_WIDE)).map((problem) => `${TABLET.width}: ${problem}`));
+  problems.push(
+    ...(await page.evaluate<string[]>(OVERFLOW_SCRIPT)).map((problem) => `${TABLET.width}: ${problem}`),
+  );
   await page.setViewportSize(DESKTOP);
   return problems;
 }
 
 /** Waits until nothing on the page is loading. */
-export async function settle(page: Page): Promise<void> {
+export async function waitUntilLoaded(page: Page): Promise<void> {
   // The sign-in page has a heading too, and stays up until the token has been checked.
   await page.locator('main:not(.door) h1').waitFor();
   await page.locator('.skeleton, [aria-busy=true]').first().waitFor({ state: 'detached' });

@@ -5,42 +5,50 @@ import path from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { createConsoleLink } from '@colonnade/embedded';
-import { orderedText, parseValue, type ValueObject } from '@colonnade/value';
-import { cliProgram } from '../support/bundles.ts';
-import { makeExactTexts } from '../support/exact-texts.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { parseValue, stringifyOrdered, type ValueObject } from '@colonnade/value';
+import { getCliPath } from '../support/bundles.ts';
+import { generateByteExactFiles } from '../support/exact-texts.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { findFlaws, launchBrowser, openTab, settle, type Tab, TOO_WIDE, withoutBrowser } from './browser.ts';
-import { editorField, editorText } from './editor.ts';
+import {
+  browserSkipReason,
+  type ConsoleTab,
+  findAccessibilityProblems,
+  launchBrowser,
+  OVERFLOW_SCRIPT,
+  openTab,
+  waitUntilLoaded,
+} from './browser.ts';
+import { getEditorField, readEditorText } from './editor.ts';
 import {
   addUser,
-  BIG,
-  DESK,
+  BIG_MINION_SCREEN,
+  DESK_SCREEN,
   fillFleet,
-  fillStory,
-  GATE,
+  fillShopEstate,
+  GATE_HOOK,
   holdBackValue,
   MASTER,
   SECRET,
-  SHOP,
-  VAULT,
+  SHOP_SCREEN,
+  VAULT_SCREEN,
   writeHook,
 } from './estate.ts';
-import { scenesOf } from './scenes.ts';
+import { createScenes } from './scenes.ts';
 
-const CLI = cliProgram();
+const CLI = getCliPath();
 const ROOT = { tgt_type: 'root' };
 const LONG_WAIT = { limitMs: 45_000, everyMs: 100 };
 const NUMBERS_FROM_TOP = `[...document.querySelectorAll('.pad > *')]
   .sort((a, b) => a.offsetTop - b.offsetTop).map((row) => Number(/value_(\\d+)/.exec(row.textContent)[1]))`;
 
-describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, () => {
+describe('the console in Chromium', { skip: browserSkipReason, timeout: 600_000 }, () => {
   const resources = new AsyncDisposableStack();
   let world: TestStack;
-  let write: ReturnType<typeof writeEstate>;
+  let write: ReturnType<typeof createEstateWriter>;
   let pids: Map<string, string>;
-  let tab: Tab;
+  let tab: ConsoleTab;
   let link: string;
 
   before(async () => {
@@ -50,14 +58,14 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n',
     );
     world = resources.use(
-      await stackForTests({ exchangePort: 0, auditPolicyFile, env: { REQUEST_BUDGET_MS: '30000' } }),
+      await startTestStack({ exchangePort: 0, auditPolicyFile, env: { REQUEST_BUDGET_MS: '30000' } }),
     );
-    write = writeEstate(world.api);
-    pids = await fillStory(world);
+    write = createEstateWriter(world.api);
+    pids = await fillShopEstate(world);
     tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
-    link = await createConsoleLink(world.stack, SHOP);
+    link = await createConsoleLink(world.stack, SHOP_SCREEN);
     await tab.page.goto(link);
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
   after(() => resources.disposeAsync());
@@ -66,7 +74,9 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   const explain = () => get(`/explain?master=${MASTER}&minion_id=shop-1.example`);
   /** Returns the value that shop-1 receives, as JSON. */
   const fetchValue = async (name: string) =>
-    orderedText(((await explain()).keys as ValueObject[]).find((key) => key.name === name)?.value ?? null);
+    stringifyOrdered(
+      ((await explain()).keys as ValueObject[]).find((key) => key.name === name)?.value ?? null,
+    );
   const waitForValue = (name: string, json: string) =>
     waitFor(`${name} = ${json}`, async () => (await fetchValue(name)) === json, LONG_WAIT);
   const colonnade = (...args: string[]) => {
@@ -78,7 +88,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     };
     return promisify(execFile)(process.execPath, [CLI, ...args], { env });
   };
-  const field = () => editorField(tab.page);
+  const field = () => getEditorField(tab.page);
   const press = (key: string) => tab.page.keyboard.press(key);
   const waitForFocus = (text: string) => tab.page.locator('button:focus', { hasText: text }).waitFor();
   const edit = async (screen: string, text: string) => {
@@ -127,8 +137,8 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   });
 
   test('the keyboard alone does the same', async () => {
-    await tab.go(SHOP);
-    await settle(tab.page);
+    await tab.go(SHOP_SCREEN);
+    await waitUntilLoaded(tab.page);
     await press('j');
     await press('j');
     await tab.sees('Put back 2026.11.2');
@@ -146,7 +156,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       ['log_level', 'debug'],
       ['cdn_origin', 'cdn-eu.example'],
     ] as const) {
-      await tab.go(`${SHOP}?key=${name}`);
+      await tab.go(`${SHOP_SCREEN}?key=${name}`);
       await tab.button(`Put back ${value}`).click();
       await tab.button(/^Save/u).click();
       await waitForValue(name, `"${value}"`);
@@ -155,7 +165,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   });
 
   test('putting back does not overwrite a concurrent change', async () => {
-    await tab.go(`${SHOP}?key=release`);
+    await tab.go(`${SHOP_SCREEN}?key=release`);
     await tab.button(/^Put back/u).click();
     await write.update(pids.get('shops/release') ?? '', 'hotfix');
     await tab.button(/^Save/u).click();
@@ -167,14 +177,14 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('a preview writes nothing, Discard leaves no trace, and saved text stays text', async () => {
     const { clock } = await explain();
-    await edit(`${SHOP}?key=motd`, '<b>draft</b>');
+    await edit(`${SHOP_SCREEN}?key=motd`, '<b>draft</b>');
     await tab.button('Preview').click();
     await tab.row('Managed by Salt → <b>draft</b>').waitFor();
     await tab.button('Discard').click();
     await tab.sees('As before');
     assert.doesNotMatch(await tab.page.content(), /draft/u);
     assert.equal((await explain()).clock, clock);
-    await edit(`${SHOP}?key=motd`, '1.10');
+    await edit(`${SHOP_SCREEN}?key=motd`, '1.10');
     await tab.button('Preview').click();
     await tab.button('Save all').click();
     await waitForValue('motd', '"1.10"');
@@ -182,7 +192,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('Undo restores the other values when someone has since changed the first one', async () => {
     const motd = await fetchValue('motd');
-    await tab.go(SHOP);
+    await tab.go(SHOP_SCREEN);
     for (const name of ['release', 'motd']) {
       await tab.row(name).click();
       await tab.button('Change').click();
@@ -204,7 +214,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.button(/^Save/u).click();
     await tab.sees('saved a different value');
     assert.deepEqual(await tab.page.locator('.diff > *').allInnerTexts(), ['GBP', 'CHF']);
-    assert.deepEqual([await fetchValue('currency'), await editorText(tab.page)], ['"GBP"', 'CHF']);
+    assert.deepEqual([await fetchValue('currency'), await readEditorText(tab.page)], ['"GBP"', 'CHF']);
     await tab.button('Overwrite with mine').click();
     await waitForValue('currency', '"CHF"');
   });
@@ -214,7 +224,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.go(`pillars/${(await write.pillar(ROOT, 'exact', parseValue(json))).pid}`);
     await tab.button('Change').click();
     await tab.page.getByLabel('JSON', { exact: true }).check();
-    const text = await editorText(tab.page);
+    const text = await readEditorText(tab.page);
     await field().fill(`${text},`);
     await tab.sees('This cannot be saved');
     await field().fill(text.replace('old', 'new'));
@@ -231,7 +241,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('a pasted or uploaded SSH key, PEM chain or CRLF file is stored unchanged', async () => {
     const { page } = tab;
-    const texts = await makeExactTexts();
+    const texts = await generateByteExactFiles();
     const { pid } = await write.pillar(ROOT, 'exact_text', 'old', true);
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await tab.go(`pillars/${pid}`);
@@ -294,11 +304,11 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await save();
     const generatedValue = await revealField('made');
 
-    await tab.go(`${SHOP}?key=relay`);
+    await tab.go(`${SHOP_SCREEN}?key=relay`);
     await row('again').getByRole('link', { name: 'relay:port' }).waitFor();
     await row('password').getByRole('button', { name: 'Reveal' }).click();
     await tab.sees('first-text');
-    assert.deepEqual(await page.evaluate(TOO_WIDE), []);
+    assert.deepEqual(await page.evaluate(OVERFLOW_SCRIPT), []);
     await row('password').getByRole('button', { name: 'Replace' }).click();
     await field().fill('second-text');
     await save();
@@ -315,25 +325,25 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await field().fill('5678');
     await tab.sees('The secret would change from a number to text');
     await tab.button('Discard draft').click();
-    await tab.go(SHOP);
+    await tab.go(SHOP_SCREEN);
     await tab.sees('the minion gets no pillar');
     await write.remove(pid);
   });
 
   test("a preview leaves out others' changes, and invisible characters are shown", async () => {
-    await edit(`${SHOP}?key=motd`, 'mine');
+    await edit(`${SHOP_SCREEN}?key=motd`, 'mine');
     await write.pillar(ROOT, 'zero\u200bwidth ', 'abc\u202edcba');
     await tab.button('Preview').click();
     await tab.sees(/^Would change1$/u);
     await tab.button('Discard').click();
-    await tab.go(`${SHOP}?q=zero`);
+    await tab.go(`${SHOP_SCREEN}?q=zero`);
     await tab.row(/"zero\\u200bwidth ".*"abc\\u202edcba"/u).waitFor();
   });
 
   test('a merged key shows where each part comes from, and a change in a lower layer can be put back', async () => {
     await write.pillar(ROOT, 'colonnade_merge', { feature_flags: 'deep' });
     await write.update(pids.get('canary/feature_flags') ?? '', { new_cart: true, beta: true });
-    await tab.go(`${SHOP}?key=feature_flags`);
+    await tab.go(`${SHOP_SCREEN}?key=feature_flags`);
     await tab.row('beta was not set').waitFor();
     assert.deepEqual(await tab.page.locator('.field > :is(:first-child, .origin)').allTextContents(), [
       'new_cart ',
@@ -366,7 +376,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('a change from the CLI is announced without moving what the user is reading', async () => {
     await tab.go('activity');
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
     const top = tab.page.locator('.event p').first();
     const readTopRow = async () => [await top.textContent(), await top.boundingBox()];
     const earlier = await readTopRow();
@@ -375,7 +385,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     assert.deepEqual(await readTopRow(), earlier);
     await waitFor(
       'the record',
-      async () => orderedText(await get('/audit?name=greeting')).includes('create'),
+      async () => stringifyOrdered(await get('/audit?name=greeting')).includes('create'),
       LONG_WAIT,
     );
     await tab.button(/Show \d new/u).click();
@@ -385,10 +395,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   test('Ctrl-K, a name and Enter open the match from any screen', async () => {
     const searches = [
       ['minions', 'SHOP-2', `minions/${MASTER}/shop-2.example`],
-      [SHOP, 'europe', 'collections/europe'],
+      [SHOP_SCREEN, 'europe', 'collections/europe'],
       ['collections', 'kernel_', `pillars/${pids.get('canary/kernel_reboot')}`],
       ['activity', '=logs.example', `pillars/${pids.get('base/log_target')}`],
-      ['health', 'shop-1', SHOP],
+      ['health', 'shop-1', SHOP_SCREEN],
       [`pillars/${pids.get('base/motd')}`, 'health', 'health'],
     ] as const;
     for (const [from, text, to] of searches) {
@@ -419,10 +429,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       'rule print',
       'technique banner/1.0',
     ]);
-    await tab.go(`${DESK}?q=ne`);
+    await tab.go(`${DESK_SCREEN}?q=ne`);
     await tab.row('runs one directive').waitFor();
     assert.match((await page.textContent('.list')) ?? '', /timezone.*Policy definitions1technique banner/u);
-    await tab.go(`${DESK}?show=policies`);
+    await tab.go(`${DESK_SCREEN}?show=policies`);
     await tab.sees(/Does not run.*cups/u);
     assert.equal(await page.getByRole('link', { name: 'cups' }).count(), 0);
     await page.getByRole('link', { name: 'Welcome text' }).click();
@@ -443,7 +453,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('a value that a hook holds back is marked, with the cause', async () => {
     await holdBackValue(world);
-    await tab.go(VAULT);
+    await tab.go(VAULT_SCREEN);
     await tab.sees(/1 pillar not accepted yet.*10-check/u);
     await tab.button('Waiting 1').click();
     assert.deepEqual(await tab.page.locator('.list .name > *').allTextContents(), ['motd', 'waiting']);
@@ -454,18 +464,18 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('axe finds nothing serious in dark and light, and nothing scrolls sideways at 390 px', async () => {
     const problems: string[] = [];
-    for (const [name, show] of Object.entries(scenesOf(tab, pids))) {
+    for (const [name, show] of Object.entries(createScenes(tab, pids))) {
       await show();
-      problems.push(...(await findFlaws(tab.page)).map((problem) => `${name}, ${problem}`));
+      problems.push(...(await findAccessibilityProblems(tab.page)).map((problem) => `${name}, ${problem}`));
       await press('Escape');
     }
     assert.deepEqual(problems, []);
   });
 
   test('the mark disappears automatically when a generation accepts the value', async () => {
-    await tab.signIn(world.stack.secrets.adminToken, VAULT);
+    await tab.signIn(world.stack.secrets.adminToken, VAULT_SCREEN);
     await tab.row('waiting').waitFor();
-    await writeHook(world, 'exit 0', GATE);
+    await writeHook(world, 'exit 0', GATE_HOOK);
     await write.pillar(
       { tgt_type: 'minion', master: 'salt-west', minion_id: 'vault-1.example' },
       'freeze',
@@ -476,7 +486,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   });
 
   test('a lost connection is shown, and the screen recovers automatically', async () => {
-    await tab.signIn(world.stack.secrets.adminToken, SHOP);
+    await tab.signIn(world.stack.secrets.adminToken, SHOP_SCREEN);
     await tab.row('payment_host').waitFor();
     await world.stack.api.kill('SIGKILL');
     await tab.sees(/Not live since \d\d:\d\d/u);
@@ -492,7 +502,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('This token is invalid');
     await tab.signIn(
       (await addUser(world, { sub: 'reader', roles: ['viewer'] })).token,
-      `${SHOP}?key=db_password`,
+      `${SHOP_SCREEN}?key=db_password`,
     );
     await tab.sees('All versions');
     assert.equal(await tab.button(/^(Change|Put back|Reveal)/u).count(), 0);
@@ -505,7 +515,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
         { role: 'viewer', tgt_types: ['root'] },
       ],
     });
-    await tab.signIn(scoped.token, SHOP);
+    await tab.signIn(scoped.token, SHOP_SCREEN);
     for (const text of [
       'Your role does not cover everything a minion gets',
       'editor for shops; viewer for base',
@@ -547,8 +557,8 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('with 50,000 minions and 3,000 keys, only visible rows are rendered, and the last one can be found', async () => {
     await fillFleet(world);
-    await tab.signIn(world.stack.secrets.adminToken, BIG);
-    await settle(tab.page);
+    await tab.signIn(world.stack.secrets.adminToken, BIG_MINION_SCREEN);
+    await waitUntilLoaded(tab.page);
     const elements = await tab.page.locator('.pad > *').elementHandles();
     await tab.page.evaluate("document.querySelector('.list').scrollTop = 50_000");
     await tab.row('value_1460').waitFor();
@@ -588,7 +598,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
         ),
     ];
     for (const trigger of hideTriggers) {
-      await tab.go(`${SHOP}?key=db_password`);
+      await tab.go(`${SHOP_SCREEN}?key=db_password`);
       await tab.button('Reveal for 30 s').click();
       await tab.sees(SECRET);
       await trigger();

@@ -1,20 +1,27 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import {
-  changedFields,
-  keepBoth,
-  keptFields,
-  reorderedLists,
+  orderedEntries,
+  parseValue,
+  stringifyOrdered,
+  toOrderedObject,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import {
+  findKeptFields,
+  findReorderedLists,
+  mergeThreeWay,
+  pickChangedFields,
 } from '../../packages/console/app/editor/by-field.ts';
-import { describeClashes } from '../../packages/console/app/editor/clashes.ts';
-import { readEntry, readFile } from '../../packages/console/app/editor/entry.ts';
-import { hasDoubtfulTag } from '../../packages/console/app/editor/secrecy.ts';
+import { describeMergeConflicts } from '../../packages/console/app/editor/clashes.ts';
+import { parseEntry, readFileAsEntry } from '../../packages/console/app/editor/entry.ts';
+import { hasSuspiciousTag } from '../../packages/console/app/editor/secrecy.ts';
 import { buildConsole } from '../../packages/console/src/build.ts';
-import { generatedCases } from '../support/generated-cases.ts';
+import { getCaseCount } from '../support/generated-cases.ts';
 import { fc } from '../support/property.ts';
 
-const write = (value: Value | undefined) => (value === undefined ? undefined : orderedText(value));
+const write = (value: Value | undefined) => (value === undefined ? undefined : stringifyOrdered(value));
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
 const [OLD, NEW] = [sealed('a'), sealed('b')];
 
@@ -76,7 +83,7 @@ const MERGES: Record<string, [string, string, string, string?, string[][]?]> = {
 
 for (const [name, [base, mine, theirs, expected, conflicts = []]] of Object.entries(MERGES)) {
   test(`keeping both ${expected === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
-    const merged = keepBoth(parseValue(base), parseValue(mine), parseValue(theirs));
+    const merged = mergeThreeWay(parseValue(base), parseValue(mine), parseValue(theirs));
     assert.deepEqual(
       [write(merged?.outline), merged?.clashes.map(({ path }) => path) ?? []],
       [expected, conflicts],
@@ -86,7 +93,10 @@ for (const [name, [base, mine, theirs, expected, conflicts = []]] of Object.entr
 
 test('a conflict says whether it concerns a value, an order or a deletion', () => {
   const describeMerge = (base: string, mine: string, theirs: string) =>
-    describeClashes('db', keepBoth(parseValue(base), parseValue(mine), parseValue(theirs))?.clashes ?? []);
+    describeMergeConflicts(
+      'db',
+      mergeThreeWay(parseValue(base), parseValue(mine), parseValue(theirs))?.clashes ?? [],
+    );
   assert.equal(
     describeMerge('{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'),
     'You both changed the order of the fields in db. Your order wins.',
@@ -123,7 +133,7 @@ const { mapping } = fc.letrec<{ plan: Plan; mapping: [string, Plan][] }>((tie) =
 function applyChanges(plan: Plan, sides: Side[]): Value | undefined {
   if (Array.isArray(plan)) {
     const members = plan.map(([key, inner]) => [key, applyChanges(inner, sides)] as const);
-    return objectOf(members.filter((member): member is [string, Value] => member[1] !== undefined));
+    return toOrderedObject(members.filter((member): member is [string, Value] => member[1] !== undefined));
   }
   if (!sides.includes(plan.by)) return plan.deed === 'add' ? undefined : 'old';
   return { keep: 'old', change: [plan.by], add: plan.by, delete: undefined }[plan.deed];
@@ -132,8 +142,8 @@ function applyChanges(plan: Plan, sides: Side[]): Value | undefined {
 /** Returns `value` with its fields in the order of `model`, omitting those that `model` lacks. */
 function getSharedShape(value: Value, model: Value | undefined): Value {
   if (typeof value !== 'object' || Array.isArray(value)) return null;
-  const inModel = new Map(entriesOf(model as ValueObject));
-  const shared = entriesOf(value as ValueObject).filter(([key]) => inModel.has(key));
+  const inModel = new Map(orderedEntries(model as ValueObject));
+  const shared = orderedEntries(value as ValueObject).filter(([key]) => inModel.has(key));
   return shared.map(([key, member]) => [key, getSharedShape(member, inModel.get(key))]);
 }
 
@@ -141,16 +151,16 @@ test('changes to different fields are all kept, and the base fields keep their o
   const property = fc.property(mapping, (plan) => {
     const after = (...sides: Side[]) => applyChanges(plan, sides) ?? null;
     const [base, expected] = [after(), after('mine', 'theirs')];
-    const merged = keepBoth(base, after('mine'), after('theirs'));
+    const merged = mergeThreeWay(base, after('mine'), after('theirs'));
     assert.deepEqual(merged, { outline: expected, clashes: [] });
     assert.deepEqual(getSharedShape(merged?.outline ?? null, base), getSharedShape(expected, base));
   });
-  fc.assert(property, { numRuns: generatedCases(6000) });
+  fc.assert(property, { numRuns: getCaseCount(6000) });
 });
 
 test('an override holds only the fields that differ', () => {
   const inherited = parseValue('{"a":{"x":1,"y":1},"l":[1],"p":{"!secret":null}}');
-  const formatChangedFields = (json: string) => write(changedFields(inherited, parseValue(json)));
+  const formatChangedFields = (json: string) => write(pickChangedFields(inherited, parseValue(json)));
   assert.equal(
     formatChangedFields('{"a":{"x":1,"y":2},"l":[1,2],"p":{"!secret":null}}'),
     '{"a":{"y":2},"l":[1,2]}',
@@ -164,21 +174,21 @@ test('where lists are appended, an override holds the new items, and the inherit
     parseValue('{"l":[1,null,1],"m":{"x":1}}'),
     parseValue('{"l":[null,1,1.0,null],"m":{}}'),
   ];
-  assert.equal(write(changedFields(inherited, desired, true)), '{"l":[1.0,null]}');
-  assert.deepEqual(keptFields(inherited, desired, true), [['l'], ['m', 'x']]);
-  assert.deepEqual(keptFields(inherited, desired, false), [['m', 'x']]);
+  assert.equal(write(pickChangedFields(inherited, desired, true)), '{"l":[1.0,null]}');
+  assert.deepEqual(findKeptFields(inherited, desired, true), [['l'], ['m', 'x']]);
+  assert.deepEqual(findKeptFields(inherited, desired, false), [['m', 'x']]);
 });
 
 test('an appended list cannot be reordered or have an item inserted before the inherited ones', () => {
   const findReordered = (list: string) =>
-    reorderedLists(parseValue('{"m":{"l":[1,2]}}'), parseValue(`{"m":{"l":${list}}}`));
+    findReorderedLists(parseValue('{"m":{"l":[1,2]}}'), parseValue(`{"m":{"l":${list}}}`));
   for (const list of ['[2,1]', '[0,1,2]', '[1,3,2]'])
     assert.deepEqual(findReordered(list), [['m', 'l']], list);
   for (const list of ['[1,2]', '[1,2,1]', '[2]', '"text"']) assert.deepEqual(findReordered(list), [], list);
 });
 
 const readFileValue = async (name: string, text: string, isSecret = false) =>
-  readEntry(await readFile(new File([text], name), isSecret), isSecret).value;
+  parseEntry(await readFileAsEntry(new File([text], name), isSecret), isSecret).value;
 
 test('a byte order mark and CRLF change nothing in JSON, YAML or one line of text', async () => {
   for (const [name, text, json, isSecret] of [
@@ -209,7 +219,7 @@ test('text is treated as possibly secret if it has any tag that is not known to 
     '!<x> b',
   ];
   const harmless = ['a: !ref b:c', '{"!text": "a"}', 'Welcome!', '#!/bin/sh', 'a: !!binary AA=='];
-  assert.deepEqual([...suspicious, ...harmless].filter(hasDoubtfulTag), suspicious);
+  assert.deepEqual([...suspicious, ...harmless].filter(hasSuspiciousTag), suspicious);
 });
 
 test('the initial bundle includes neither CodeMirror nor the YAML parser, and both ship with their licenses', async () => {

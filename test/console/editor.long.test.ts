@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
-import { fromPlain, orderedText, toPlain, type ValueObject } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { fromPlain, stringifyOrdered, toPlain, type ValueObject } from '@colonnade/value';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import {
+  browserSkipReason,
+  type ConsoleTab,
   DESKTOP,
-  findFlaws,
+  findAccessibilityProblems,
   launchBrowser,
   openTab,
   PHONE,
-  settle,
-  type Tab,
-  withoutBrowser,
+  waitUntilLoaded,
 } from './browser.ts';
-import { editorField, editorText } from './editor.ts';
-import { addUser, MASTER, SHOP } from './estate.ts';
+import { getEditorField, readEditorText } from './editor.ts';
+import { addUser, MASTER, SHOP_SCREEN } from './estate.ts';
 
 const ROOT = { tgt_type: 'root' };
 const SHOPS = { tgt_type: 'collection', collection_id: 'shops' };
@@ -21,16 +21,16 @@ const SITES = Object.fromEntries(
   Array.from({ length: 67 }, (_, i) => [`site${i}`, { listen: 443, root: `/srv/www/site${i}` }]),
 );
 
-describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () => {
+describe("the console's editor", { skip: browserSkipReason, timeout: 600_000 }, () => {
   const resources = new AsyncDisposableStack();
   const pids = new Map<string, string>();
   let world: TestStack;
-  let write: ReturnType<typeof writeEstate>;
-  let tab: Tab;
+  let write: ReturnType<typeof createEstateWriter>;
+  let tab: ConsoleTab;
 
   before(async () => {
-    world = resources.use(await stackForTests());
-    write = writeEstate(world.api);
+    world = resources.use(await startTestStack());
+    write = createEstateWriter(world.api);
     await world.addMaster(MASTER);
     await write.collection('shops');
     for (const id of ['shop-1.example', 'shop-2.example']) await write.minion(MASTER, id, ['shops']);
@@ -39,8 +39,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
       pids.set(name, (await write.pillar(SHOPS, name, fromPlain(value))).pid);
     pids.set('key', (await write.pillar(ROOT, 'key', 'old', true)).pid);
     tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
-    await tab.signIn(world.stack.secrets.adminToken, SHOP);
-    await settle(tab.page);
+    await tab.signIn(world.stack.secrets.adminToken, SHOP_SCREEN);
+    await waitUntilLoaded(tab.page);
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
   after(() => resources.disposeAsync());
@@ -53,18 +53,18 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     );
   /** Returns the value that a minion receives, as JSON. */
   const fetchValue = async (name: string, minion?: string) =>
-    orderedText((await fetchKey(name, minion))?.value ?? null);
+    stringifyOrdered((await fetchKey(name, minion))?.value ?? null);
   const fetchPid = async (name: string) => ((await fetchKey(name))?.winner as ValueObject | undefined)?.pid;
   const reveal = async (name: string) => {
     const pid = await fetchPid(name);
     return toPlain((await callApi('POST', `/pillars/${pid}/reveal`)).value ?? null);
   };
-  const field = () => editorField(tab.page);
+  const field = () => getEditorField(tab.page);
   const press = (key: string) => tab.page.keyboard.press(key);
   const type = (text: string) => tab.page.keyboard.type(text);
   const waitUntilClosed = () => tab.page.locator('.editor').waitFor({ state: 'detached' });
   const open = async (name: string, button = 'Change') => {
-    await tab.go(`${SHOP}?key=${name}`);
+    await tab.go(`${SHOP_SCREEN}?key=${name}`);
     await tab.button(button).click();
     await field().waitFor();
   };
@@ -84,8 +84,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await waitUntilClosed();
   };
   const startNewPillar = async (name: string) => {
-    await tab.go(SHOP);
-    await settle(tab.page);
+    await tab.go(SHOP_SCREEN);
+    await waitUntilLoaded(tab.page);
     await tab.button('New pillar').click();
     await tab.page.getByLabel('Name', { exact: true }).fill(name);
   };
@@ -94,7 +94,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     const isEditor = (address: string) => /\/forms-\w+\.js$/u.test(address);
     assert.ok(!tab.addresses.some(isEditor));
     await open('motd');
-    assert.equal(await editorText(tab.page), 'zero\\u200bwidth');
+    assert.equal(await readEditorText(tab.page), 'zero\\u200bwidth');
     assert.ok(tab.addresses.some(isEditor));
     await press('Escape');
     await tab.page.locator('button:focus', { hasText: 'Change' }).waitFor();
@@ -113,9 +113,9 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await type('b:h');
     await tab.page.getByRole('option', { name: 'db:port' }).waitFor({ state: 'detached' });
     await tab.page.getByRole('option', { name: 'db:host', selected: true }).waitFor();
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await press('Enter');
-    assert.equal(await editorText(tab.page), 'password: !secret hunter2\nhost: !ref db:host');
+    assert.equal(await readEditorText(tab.page), 'password: !secret hunter2\nhost: !ref db:host');
     assert.deepEqual(await tab.page.locator('.marker').allTextContents(), ['!secret', '!ref']);
     await press('Tab');
     await press('Tab');
@@ -126,15 +126,15 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.sees('app was created for shops');
     assert.equal(((await reveal('app')) as { password: string }).password, 'hunter2');
     const pid = await fetchPid('app');
-    assert.match(orderedText(await callApi('GET', `/pillars/${pid}/versions`)), /For the shop/u);
+    assert.match(stringifyOrdered(await callApi('GET', `/pillars/${pid}/versions`)), /For the shop/u);
   });
 
   test('overriding one field for one minion previews the result, and Undo reverts all of it', async () => {
     await write.pillar(ROOT, 'db', fromPlain({ legacy: true }));
     await open('db', 'Set here for shop-1.example');
-    await field().fill((await editorText(tab.page)).replace('5432', '6432'));
+    await field().fill((await readEditorText(tab.page)).replace('5432', '6432'));
     await tab.page.locator('.result[aria-busy=false]', { hasText: /legacy.*6432/su }).waitFor();
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await save();
     await write.update(pids.get('db') ?? '', fromPlain({ host: 'db-2', port: 5432 }));
     assert.equal(await fetchValue('db'), '{"legacy":true,"host":"db-2","port":6432}');
@@ -147,7 +147,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
 
   test('an override inherits a secret field, and cannot copy it', async () => {
     await open('app', 'Set here for shop-1.example');
-    await field().fill(`${await editorText(tab.page)}pool: 5`);
+    await field().fill(`${await readEditorText(tab.page)}pool: 5`);
     const onlyChanges = tab.page.getByLabel('Set only the fields');
     await onlyChanges.uncheck();
     await tab.sees('Type the secret for password');
@@ -315,7 +315,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await field().fill('hunter-masked');
     await tab.page.getByLabel('Plain', { exact: true }).check();
-    assert.equal(await editorText(tab.page), 'user: anna');
+    assert.equal(await readEditorText(tab.page), 'user: anna');
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await save();
     assert.deepEqual(await reveal('login'), { user: 'anna' });
@@ -353,7 +353,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     for (const _ of ': x') await press('Backspace');
     await type('0');
     await page.getByLabel('JSON', { exact: true }).check();
-    assert.match(await editorText(page), /"listen": 4430/u);
+    assert.match(await readEditorText(page), /"listen": 4430/u);
     const theirs = { ...SITES, site60: { listen: 80 } };
     await write.update(pids.get('sites') ?? '', fromPlain(theirs));
     await tab.button(/^Save for/u).click();
@@ -455,7 +455,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button(/^Save for/u).click();
     await tab.sees(/deleted this pillar .*Your draft is kept/u);
     assert.equal(await canSave(), false);
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await press('Escape');
     await resume('banner for shops');
     await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
@@ -488,7 +488,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.sees('footer is gone. Open its draft');
     await resume('footer for shops');
     await tab.sees('you can copy it into a new pillar');
-    assert.equal(await editorText(tab.page), 'mine');
+    assert.equal(await readEditorText(tab.page), 'mine');
     await tab.button('Discard draft').click();
   });
 
@@ -512,7 +512,10 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
       ['.toast', '.tray'].map((part) => tab.page.locator(part).boundingBox()),
     );
     assert.ok(toast && tray && toast.y + toast.height <= tray.y, 'the message covers the tray');
-    assert.match(orderedText(await callApi('GET', `/pillars/${pids.get('ntp')}/versions`)), /Both at once/u);
+    assert.match(
+      stringifyOrdered(await callApi('GET', `/pillars/${pids.get('ntp')}/versions`)),
+      /Both at once/u,
+    );
     await tab.button('Discard').click();
   });
 
@@ -524,8 +527,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
       await page.getByLabel('API token').fill(token);
       await tab.button('Sign in').click();
     };
-    await tab.signIn(first.token, SHOP);
-    await settle(page);
+    await tab.signIn(first.token, SHOP_SCREEN);
+    await waitUntilLoaded(page);
     await leaveDraft('key', 'hunter-whole');
     await leaveDraft('db', 'password: [!secret hunter-unparsed');
     await open('app', 'Change for shops');
@@ -538,7 +541,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await enter(second.token);
     await tab.button('4 drafts').waitFor();
     await resume('key for base');
-    assert.equal(await editorText(page), 'hunter-whole');
+    assert.equal(await readEditorText(page), 'hunter-whole');
 
     // This runs before the console's script, which empties the storage.
     await page.addInitScript(
@@ -549,16 +552,16 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.match(handedOver, /plain draft/u);
     assert.doesNotMatch(handedOver, /hunter/u);
     await tab.button('1 draft').click();
-    assert.deepEqual(await findFlaws(page), []);
+    assert.deepEqual(await findAccessibilityProblems(page), []);
     await tab.button('ntp for shops').click();
-    assert.equal(await editorText(page), 'plain draft');
+    assert.equal(await readEditorText(page), 'plain draft');
     await press('Escape');
 
     await tab.button(/^Account/u).click();
     await tab.button('Sign out').click();
     await enter((await addUser(world, { sub: 'ben', roles: ['editor'] })).token);
     await open('ntp');
-    assert.equal(await editorText(page), 'new');
+    assert.equal(await readEditorText(page), 'new');
     await page.reload();
     assert.equal(await page.evaluate('window.handedOver'), '[{},{}]');
   });
@@ -580,12 +583,12 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
       roles: ['viewer'],
       scoped_roles: [{ role: 'editor', collections: ['shops'] }],
     };
-    await tab.signIn((await addUser(world, request)).token, `${SHOP}?key=key`);
+    await tab.signIn((await addUser(world, request)).token, `${SHOP_SCREEN}?key=key`);
     await tab.button('Set here for shops').waitFor();
     assert.deepEqual(await tab.page.locator('.why :is(.actions, .strata) button').allTextContents(), [
       'Set here',
     ]);
-    await tab.go(`${SHOP}?key=key&at=${new Date().toISOString()}`);
+    await tab.go(`${SHOP_SCREEN}?key=key&at=${new Date().toISOString()}`);
     await tab.page.locator('.strata').waitFor();
     assert.equal(await tab.page.locator('.strata button').count(), 0);
   });

@@ -4,16 +4,16 @@ import path from 'node:path';
 import { BOOTSTRAP_SUB, collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
-import { fromPlain, orderedText, type Value, type ValueObject } from '@colonnade/value';
-import { type TestStack, writeEstate } from '../support/stack.ts';
+import { fromPlain, stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
+import { createEstateWriter, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 export const MASTER = 'salt-east';
-export const SHOP = `minions/${MASTER}/shop-1.example`;
-export const BIG = `minions/${MASTER}/big.example`;
-export const DESK = `minions/${MASTER}/desk-1.example`;
-export const VAULT = 'minions/salt-west/vault-1.example';
-export const GATE = 'policy-generation-node-ready/10-check';
+export const SHOP_SCREEN = `minions/${MASTER}/shop-1.example`;
+export const BIG_MINION_SCREEN = `minions/${MASTER}/big.example`;
+export const DESK_SCREEN = `minions/${MASTER}/desk-1.example`;
+export const VAULT_SCREEN = 'minions/salt-west/vault-1.example';
+export const GATE_HOOK = 'policy-generation-node-ready/10-check';
 export const SECRET = 'sample-db-password';
 
 const HOUR_MS = 3_600_000;
@@ -112,7 +112,7 @@ const HISTORY: [number, string, string, Record<string, unknown>][] = [
  * Creates an estate of 24 shops whose history includes a recent bad change to `payment_host`.
  * @returns pids by `scope/name`
  */
-export async function fillStory(world: TestStack): Promise<Map<string, string>> {
+export async function fillShopEstate(world: TestStack): Promise<Map<string, string>> {
   await world.addMaster(MASTER);
   await world.api.call('POST', '/services', { id: 'cmdb', types: [{ type: 'synced' }] });
   await waitFor(
@@ -120,7 +120,8 @@ export async function fillStory(world: TestStack): Promise<Map<string, string>> 
     () => world.api.call('PUT', '/services/cmdb/subscription', { events: ['minion.*'] }, { 'if-match': '*' }),
     { limitMs: 60_000 },
   );
-  for (const [id, parent] of Object.entries(PARENTS)) await writeEstate(world.api).collection(id, parent);
+  for (const [id, parent] of Object.entries(PARENTS))
+    await createEstateWriter(world.api).collection(id, parent);
   // The API cannot backdate changes, so write to the store directly.
   await using store = await openSqliteStore({ path: world.stack.storePath });
   await writeAll(store, 24, (index) =>
@@ -169,21 +170,21 @@ export async function fillFleet({ stack }: TestStack): Promise<void> {
 
 /** Adds a minion whose master serves generations, and a value of `motd` that the hook GATE refuses. */
 export async function holdBackValue(world: TestStack): Promise<void> {
-  const write = writeEstate(world.api);
+  const write = createEstateWriter(world.api);
   const minion = { master: 'salt-west', minion_id: 'vault-1.example' };
   const waitForGeneration = (pattern: RegExp) =>
     waitFor(
       `a generation like ${pattern}`,
       async () => {
         const { value } = await world.api.call('GET', `/explain?${new URLSearchParams(minion)}`);
-        return pattern.test(orderedText((value as ValueObject).generation ?? null));
+        return pattern.test(stringifyOrdered((value as ValueObject).generation ?? null));
       },
       { limitMs: 90_000, everyMs: 300 },
     );
   await world.api.call('POST', '/masters', { id: minion.master, serve: 'generation' });
   await write.minion(minion.master, minion.minion_id, []);
   await waitForGeneration(/"waiting":\[\]/u);
-  await writeHook(world, 'echo "change freeze until Monday" >&2; exit 1', GATE);
+  await writeHook(world, 'echo "change freeze until Monday" >&2; exit 1', GATE_HOOK);
   await write.pillar({ tgt_type: 'minion', ...minion }, 'motd', 'Closed for repairs');
   await waitForGeneration(/"reason"/u);
 }
@@ -208,7 +209,7 @@ export function writeHook(
 }
 
 async function sealSecret({ api }: TestStack, store: EstateStore): Promise<Value> {
-  const { pid } = await writeEstate(api).pillar(
+  const { pid } = await createEstateWriter(api).pillar(
     { tgt_type: 'collection', collection_id: 'shops' },
     'db_password',
     SECRET,

@@ -1,15 +1,15 @@
 import { fromPlain, toPlain } from '@colonnade/value';
-import { type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, type TestStack } from '../support/stack.ts';
 import { MASTER } from './estate.ts';
 
 export const PASSWORD = 'sample-web-password';
 /** A name that contains HTML and a bidirectional override, and how the console displays it. */
-export const ODD = { name: '<img src=x>\u202eodd', shown: '<img src=x>\\u202eodd' };
+export const HOSTILE_NAME = { name: '<img src=x>\u202eodd', shown: '<img src=x>\\u202eodd' };
 
 type Row = Record<string, unknown>;
 
 /** Sends a request as the admin, and returns the response with plain JavaScript numbers. */
-export async function ask(
+export async function callAsAdmin(
   { api }: TestStack,
   method: string,
   url: string,
@@ -20,12 +20,16 @@ export async function ask(
 }
 
 /** Creates a small collection tree, three registered minions and three pending ones. */
-export async function fillTree(world: TestStack): Promise<void> {
-  const write = writeEstate(world.api);
+export async function fillCollectionTree(world: TestStack): Promise<void> {
+  const write = createEstateWriter(world.api);
   await world.addMaster(MASTER);
   for (const [id = '', parent] of [['europe'], ['web', 'europe'], ['web-shop', 'web'], ['db'], ['debian']])
     await write.collection(id, parent);
-  await ask(world, 'POST', '/collections', { id: ODD.name, name: `${ODD.name} name`, owner: ODD.name });
+  await callAsAdmin(world, 'POST', '/collections', {
+    id: HOSTILE_NAME.name,
+    name: `${HOSTILE_NAME.name} name`,
+    owner: HOSTILE_NAME.name,
+  });
   const pillars = {
     europe: { timezone: 'Europe/Berlin' },
     web: { motd: 'web', app_port: 443, locale: 'C' },
@@ -46,8 +50,8 @@ export async function fillTree(world: TestStack): Promise<void> {
     'new-1': 'Debian',
     'new-2': 'Debian',
   };
-  for (const [id, name] of Object.entries({ ...systems, [ODD.name]: ODD.name }))
-    await ask(world, 'POST', '/inventories', {
+  for (const [id, name] of Object.entries({ ...systems, [HOSTILE_NAME.name]: HOSTILE_NAME.name }))
+    await callAsAdmin(world, 'POST', '/inventories', {
       master: MASTER,
       minion_id: id,
       os: { name },

@@ -5,9 +5,9 @@ import {
   type ConditionDraft,
   describeRule,
   NEW_CONDITION,
+  parseRuleDraft,
   type RuleDraft,
-  readDraft,
-  toDraft,
+  toRuleDraft,
 } from '../../packages/console/app/screens/collections/rules.ts';
 
 const RULE: CollectionRule = {
@@ -31,20 +31,20 @@ function markAsTyped(draft: RuleDraft): RuleDraft {
 }
 
 function read(...conditions: Partial<ConditionDraft>[]) {
-  return readDraft({
+  return parseRuleDraft({
     join: 'all',
     parts: conditions.map((condition) => ({ ...NEW_CONDITION, ...condition })),
   });
 }
 
 test('the rule form keeps the type of each value', () => {
-  const draft = toDraft(RULE);
-  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(markAsTyped) }), { rule: RULE });
+  const draft = toRuleDraft(RULE);
+  assert.deepEqual(parseRuleDraft({ ...draft, parts: draft.parts.map(markAsTyped) }), { rule: RULE });
 });
 
 test('an unedited condition is left unchanged', () => {
   const rule: CollectionRule = { field: 'hostname', op: 'in', values: [13n, ' padded '] };
-  assert.deepEqual(readDraft(toDraft(rule)), { rule });
+  assert.deepEqual(parseRuleDraft(toRuleDraft(rule)), { rule });
 });
 
 test('a rule is described in words, with invisible characters escaped', () => {
@@ -73,8 +73,8 @@ test('negations and comparisons survive the form', () => {
   const old = { field: 'os.version', op: 'lt', value: '22.10' } as const;
   const small = { field: 'properties.cpus', op: 'le', value: 2n } as const;
   const rule: CollectionRule = { all: [{ not: { any: [old, small] } }, { not: old }] };
-  const draft = toDraft(rule);
-  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(markAsTyped) }), { rule });
+  const draft = toRuleDraft(rule);
+  assert.deepEqual(parseRuleDraft({ ...draft, parts: draft.parts.map(markAsTyped) }), { rule });
   assert.equal(describeRule({ not: old }), 'not (os.version is below 22.10)');
   assert.match(read({ op: 'ge', text: 'new' }).fault ?? '', /an integer or a version/u);
 });

@@ -1,38 +1,45 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
-import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
+import {
+  browserSkipReason,
+  type ConsoleTab,
+  findAccessibilityProblems,
+  launchBrowser,
+  openTab,
+  waitUntilLoaded,
+} from './browser.ts';
 import { addUser, MASTER } from './estate.ts';
-import { ask, fillTree, ODD, PASSWORD } from './fleet-estate.ts';
-import { keyboardOf } from './keyboard.ts';
+import { callAsAdmin, fillCollectionTree, HOSTILE_NAME, PASSWORD } from './fleet-estate.ts';
+import { createKeyboard } from './keyboard.ts';
 
 // Each test continues from the state that the previous one left.
-describe('collections, memberships and tokens in the console', { skip: withoutBrowser }, () => {
+describe('collections, memberships and tokens in the console', { skip: browserSkipReason }, () => {
   const resources = new AsyncDisposableStack();
   let world: TestStack;
-  let tab: Tab;
+  let tab: ConsoleTab;
   const refusedUrls: string[] = [];
 
   before(async () => {
-    world = resources.use(await stackForTests());
-    await fillTree(world);
+    world = resources.use(await startTestStack());
+    await fillCollectionTree(world);
     tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
     tab.page.on('response', (response) => response.status() === 403 && refusedUrls.push(response.url()));
     await tab.signIn(world.stack.secrets.adminToken, 'collections');
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
   });
   afterEach(() => assert.deepEqual([...tab.faults.splice(0), ...refusedUrls.splice(0)], []));
   after(() => resources.disposeAsync());
 
-  const get = (url: string) => ask(world, 'GET', url);
+  const get = (url: string) => callAsAdmin(world, 'GET', url);
   const fetchStatus = async (url: string) => (await world.api.send('GET', url)).status;
   const minion = (id: string) => `/masters/${MASTER}/minions/${encodeURIComponent(id)}`;
   const fetchCollections = async (id: string) => (await get(minion(id))).collections;
-  const { activate, enter, field, focused, press, tabTo, type } = keyboardOf(() => tab);
+  const { activate, enter, field, focused, press, tabTo, type } = createKeyboard(() => tab);
   const readEffects = (title: RegExp) =>
     tab.page.getByRole('list', { name: title }).locator('li').allTextContents();
-  const assertAccessible = async () => assert.deepEqual(await findFlaws(tab.page), []);
+  const assertAccessible = async () => assert.deepEqual(await findAccessibilityProblems(tab.page), []);
 
   async function undo(): Promise<void> {
     await tab.button('Undo').click();
@@ -103,7 +110,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees('Gets a different value for 1 pillar');
     assert.deepEqual(await readEffects(/^Gets a different/u), ['motdweb→db']);
     await assertAccessible();
-    await writeEstate(world.api).minion(MASTER, 'db-1', ['db', 'blog', 'europe']);
+    await createEstateWriter(world.api).minion(MASTER, 'db-1', ['db', 'blog', 'europe']);
     await activate('Save');
     await tab.sees('someone else changed the minion db-1 in the meantime');
     assert.deepEqual(await fetchCollections('db-1'), ['db', 'blog', 'europe']);
@@ -122,7 +129,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual(parentOptions, ['base (the top)', 'db', 'debian', 'europe', 'web', 'web-shop']);
     await field('Below').selectOption('db');
     await tab.sees('no longer get the pillars of europe, web');
-    await ask(world, 'PATCH', '/collections/blog', { name: 'Theirs' }, { 'if-match': '*' });
+    await callAsAdmin(world, 'PATCH', '/collections/blog', { name: 'Theirs' }, { 'if-match': '*' });
     await activate('Save');
     await tab.sees('someone else changed the collection blog in the meantime');
     await tab.page.locator('.facts', { hasText: 'Theirs' }).waitFor();
@@ -175,7 +182,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   });
 
   test('a minion that matches a rule loses nothing when its explicit membership is removed', async () => {
-    await writeEstate(world.api).minion(MASTER, 'db-2', ['db', 'debian']);
+    await createEstateWriter(world.api).minion(MASTER, 'db-2', ['db', 'debian']);
     await tab.go('collections/debian');
     await activate('Remove a minion');
     await type('web-1');
@@ -210,14 +217,14 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Enter');
     await activate('Refuse…');
     await activate('Refuse');
-    await tab.sees(`${ODD.shown} was refused`);
-    assert.equal(await fetchStatus(`${minion(ODD.name)}/inventory`), 404);
+    await tab.sees(`${HOSTILE_NAME.shown} was refused`);
+    assert.equal(await fetchStatus(`${minion(HOSTILE_NAME.name)}/inventory`), 404);
 
-    await ask(world, 'POST', '/inventories', { master: MASTER, minion_id: 'raced' });
+    await callAsAdmin(world, 'POST', '/inventories', { master: MASTER, minion_id: 'raced' });
     await tab.go('minions?show=pending');
     await tab.row('raced').click();
     await activate('Refuse…');
-    await writeEstate(world.api).minion(MASTER, 'raced', []);
+    await createEstateWriter(world.api).minion(MASTER, 'raced', []);
     await activate('Refuse');
     await tab.sees('someone else has already accepted raced');
     assert.equal(await fetchStatus(`${minion('raced')}/inventory`), 200);
@@ -237,11 +244,15 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   });
 
   test('a reference that would break is named, and a long list is collapsed', async () => {
-    const write = writeEstate(world.api);
+    const write = createEstateWriter(world.api);
     const target = { tgt_type: 'collection', collection_id: 'proxies' };
     await write.collection('proxies');
     for (let i = 1; i <= 9; i++) await write.pillar(target, `site_${i}`, 'on');
-    await ask(world, 'POST', '/pillars', { ...target, name: 'upstream', outline: { '!ref': 'app_port' } });
+    await callAsAdmin(world, 'POST', '/pillars', {
+      ...target,
+      name: 'upstream',
+      outline: { '!ref': 'app_port' },
+    });
     await tab.go('collections/proxies');
     await activate('Add a minion');
     await type('db-3');
@@ -262,7 +273,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     );
     await press('Escape');
     const target = { tgt_type: 'collection', collection_id: 'web-shop' };
-    const { pid } = await ask(world, 'POST', '/pillars', {
+    const { pid } = await callAsAdmin(world, 'POST', '/pillars', {
       ...target,
       name: 'uses',
       outline: { '!ref': 'app_port' },
@@ -280,7 +291,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await field('Below').selectOption('db');
     await tab.sees('No references would break');
     await press('Escape');
-    await ask(world, 'DELETE', `/pillars/${pid}`, undefined, { 'if-match': '*' });
+    await callAsAdmin(world, 'DELETE', `/pillars/${pid}`, undefined, { 'if-match': '*' });
     await tab.go(`minions/${MASTER}/web-1`);
     await tab.row(/^uses.*not set.*web-shop had/u).waitFor();
     const { keys } = await get(`/explain?master=${MASTER}&minion_id=web-1`);
@@ -290,7 +301,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   });
 
   test('a secret that changes at the end of a chain of hidden references is listed', async () => {
-    await writeEstate(world.api).collection('vault');
+    await createEstateWriter(world.api).collection('vault');
     const [root, vault] = [{ tgt_type: 'root' }, { tgt_type: 'collection', collection_id: 'vault' }];
     const pillars = [
       { ...root, name: 'inner', hidden: true, outline: { a: { '!secret': 'one' } } },
@@ -300,7 +311,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
       { ...root, name: 'steady', outline: { c: { '!secret': 'three' } } },
       { ...vault, name: 'unseen', hidden: true, outline: 1 },
     ];
-    for (const pillar of pillars) await ask(world, 'POST', '/pillars', pillar);
+    for (const pillar of pillars) await callAsAdmin(world, 'POST', '/pillars', pillar);
     await tab.go('collections/vault');
     await activate('Add a minion');
     await type('db-2');
@@ -312,8 +323,8 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   });
 
   test('IDs, names and owners show HTML as text and escape bidirectional overrides', async () => {
-    await tab.go(`collections/${encodeURIComponent(ODD.name)}`);
-    await tab.sees(`owned by ${ODD.shown}`);
+    await tab.go(`collections/${encodeURIComponent(HOSTILE_NAME.name)}`);
+    await tab.sees(`owned by ${HOSTILE_NAME.shown}`);
     await activate('Delete…');
     await tab.sees('This cannot be undone');
     assert.doesNotMatch((await tab.page.textContent('main')) ?? '', /\u202e/u);
@@ -376,7 +387,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   async function listButtons(screen: string, text: string): Promise<string[]> {
     await tab.go(screen);
     await tab.sees(text);
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
     return await tab.page.locator('main button:not(.chip)').allTextContents();
   }
   const buildScopedRoles = (...scopes: object[]) => ({
@@ -455,8 +466,8 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   test('a protection holds a change to a collection as a proposal', async () => {
     await addUser(world, { sub: 'lead', roles: ['viewer'] });
     await signInAs('author', { roles: ['editor'] }, 'collections/web-shop');
-    await ask(world, 'PUT', '/review', { enabled: true });
-    await ask(
+    await callAsAdmin(world, 'PUT', '/review', { enabled: true });
+    await callAsAdmin(
       world,
       'PUT',
       '/protections/web',

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import type { Locator } from 'playwright-core';
-import type { Tab } from './browser.ts';
+import type { ConsoleTab } from './browser.ts';
 
 const MAX_TAB_PRESSES = 80;
 
 /** Helpers that operate the console with the keyboard alone. */
-export function keyboardOf(getTab: () => Tab) {
+export function createKeyboard(getTab: () => ConsoleTab) {
   const focused = (target: Locator) => target.and(getTab().page.locator(':focus'));
   const field = (label: string) =>
     getTab().page.getByRole('dialog').getByLabel(label, { exact: true }).last();

@@ -3,10 +3,10 @@
 import path from 'node:path';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
-import { writeEstate } from '../support/stack.ts';
-import { DESKTOP, launchBrowser, openTab, PHONE, settle } from './browser.ts';
-import { addUser, fillStory, holdBackValue, MASTER, SHOP, writeHook } from './estate.ts';
-import { scenesOf } from './scenes.ts';
+import { createEstateWriter } from '../support/stack.ts';
+import { DESKTOP, launchBrowser, openTab, PHONE, waitUntilLoaded } from './browser.ts';
+import { addUser, fillShopEstate, holdBackValue, MASTER, SHOP_SCREEN, writeHook } from './estate.ts';
+import { createScenes } from './scenes.ts';
 import { startSystem } from './system-estate.ts';
 
 const LAPTOP = { width: 1366, height: 768 };
@@ -29,11 +29,11 @@ await tab.signIn(world.stack.secrets.adminToken);
 const open = (screen: string, text: string | RegExp) => async () => {
   await tab.go(screen);
   await tab.sees(text);
-  await settle(page);
+  await waitUntilLoaded(page);
 };
 await takeScreenshots({ 'empty-overview': open('overview', 'Get started') });
 
-const pids = await fillStory(world);
+const pids = await fillShopEstate(world);
 const scoped = await addUser(world, {
   sub: 'web-team',
   scoped_roles: [{ role: 'editor', tgt_types: ['root'], name_prefixes: ['web_'] }],
@@ -43,7 +43,7 @@ const { api } = await addUser(world, {
   roles: ['editor', 'secret-reader'],
   expires_in_s: 40 * 86_400,
 });
-const write = writeEstate(api);
+const write = createEstateWriter(api);
 const { pid } = await write.pillar(
   { tgt_type: 'collection', collection_id: 'databases' },
   'max_connections',
@@ -71,7 +71,7 @@ const scenes = {
   async hooks() {
     await open('system/generations', 'got a warning from')();
     await tab.button('Details').first().click();
-    await settle(page);
+    await waitUntilLoaded(page);
   },
   audit: open('system/audit', 'Last error'),
   certificates: open('system/certificates', 'Rotates certificates'),
@@ -81,7 +81,7 @@ const scenes = {
   trouble: open('system', 'Urgent problem'),
   pillar: open(`pillars/${pids.get('shops/payment_host')}`, 'Get this value'),
   shops: open('collections/shops', 'payment_host'),
-  tree: open(`${SHOP}?key=nginx`, 'timeout_s'),
+  tree: open(`${SHOP_SCREEN}?key=nginx`, 'timeout_s'),
   async move() {
     await tab.go(`pillars/${pids.get('shops/db_password')}`);
     await tab.button('Move').click();
@@ -93,7 +93,7 @@ const scenes = {
     await page.getByRole('dialog').waitFor();
   },
   async override() {
-    await tab.go(`${SHOP}?key=nginx`);
+    await tab.go(`${SHOP_SCREEN}?key=nginx`);
     await tab.button('Set here for shop-1.example').click();
     await tab.sees('timeout_s');
     await page.getByLabel('Value', { exact: true }).waitFor();
@@ -103,20 +103,20 @@ const scenes = {
   generations: open('activity?show=generations', 'failed'),
   empty: open('collections/fleet', 'No pillars here'),
   async preview() {
-    await tab.go(`${SHOP}?key=motd`);
+    await tab.go(`${SHOP_SCREEN}?key=motd`);
     await tab.button('Change').click();
     await page.getByLabel('Value', { exact: true }).fill('Closed on Monday');
     await tab.button('Preview').click();
     await tab.sees('Would change');
   },
-  ...scenesOf(tab, pids),
+  ...createScenes(tab, pids),
   async denied() {
-    await tab.signIn(scoped.token, SHOP);
+    await tab.signIn(scoped.token, SHOP_SCREEN);
     await tab.sees('Your role does not cover');
   },
   async loading() {
     await page.route(/\/explain/u, () => {});
-    await tab.signIn(world.stack.secrets.adminToken, SHOP);
+    await tab.signIn(world.stack.secrets.adminToken, SHOP_SCREEN);
     await page.getByLabel('Loading this minion').waitFor();
   },
   async cut() {

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { makeExactTexts } from '../support/exact-texts.ts';
-import { type TestStack, writeEstate } from '../support/stack.ts';
+import { generateByteExactFiles } from '../support/exact-texts.ts';
+import { createEstateWriter, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { DESKTOP, findFlaws, PHONE, settle, type Tab } from './browser.ts';
-import { editorField } from './editor.ts';
+import { type ConsoleTab, DESKTOP, findAccessibilityProblems, PHONE, waitUntilLoaded } from './browser.ts';
+import { getEditorField } from './editor.ts';
 import { addUser, MASTER } from './estate.ts';
 
 const ROOT = { tgt_type: 'root' };
@@ -28,20 +28,20 @@ const buildSites = (ninthRoot: string) =>
 /**
  * Tests the actions on a single pillar, large values, the activity screen and the overview. Requires the master MASTER.
  */
-export function testPillars(getContext: () => { world: TestStack; tab: Tab }): void {
+export function testPillars(getContext: () => { world: TestStack; tab: ConsoleTab }): void {
   describe('everyday work with pillars', () => {
     let world: TestStack;
-    let tab: Tab;
-    let write: ReturnType<typeof writeEstate>;
+    let tab: ConsoleTab;
+    let write: ReturnType<typeof createEstateWriter>;
 
     before(async () => {
       ({ world, tab } = getContext());
-      write = writeEstate(world.api);
+      write = createEstateWriter(world.api);
       await write.collection('sites');
       await write.minion(MASTER, 'www-1', ['sites']);
       await tab.page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
       await tab.signIn(world.stack.secrets.adminToken);
-      await settle(tab.page);
+      await waitUntilLoaded(tab.page);
     });
 
     async function callApi(method: string, url: string, body?: object, headers?: Record<string, string>) {
@@ -98,7 +98,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: Tab }): v
       await tab.sees('All minions will get this value');
       await tab.page.getByLabel('Move it to').fill('www');
       await tab.sees(`Enter a full name, such as ${MASTER}/www-1`);
-      assert.deepEqual(await findFlaws(tab.page), []);
+      assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
       await confirm('Move', 'only here', 'banner was moved to www-1');
       assert.deepEqual(await fetchNewestFields(pid, 'tgt_id', 'reason'), ['www-1', 'only here']);
@@ -170,7 +170,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: Tab }): v
     });
 
     test('a secret string is copied exactly, and never enters the page', async () => {
-      const { ssh_key, crlf_file } = await makeExactTexts();
+      const { ssh_key, crlf_file } = await generateByteExactFiles();
       const text = ssh_key + crlf_file;
       const { pid } = await write.pillar(SITES, 'deploy_key', text);
       await tab.go(`pillars/${pid}`);
@@ -204,7 +204,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: Tab }): v
       assert.equal(await copy('Copy site9:root'), '/srv/new');
       await tab.button('Show more of the 40').click();
       await page.getByRole('button', { name: /^site39/u }).waitFor();
-      assert.deepEqual(await findFlaws(page), []);
+      assert.deepEqual(await findAccessibilityProblems(page), []);
       await tab.go(`pillars/${pid}`);
       assert.equal(
         await page.getByRole('list', { name: 'Changes' }).textContent(),
@@ -226,7 +226,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: Tab }): v
         assert.deepEqual(await page.locator('.field > span').allInnerTexts(), ['user1234', 'uid-1234']);
       }
       await tab.button('Change').click();
-      await editorField(page).press('Control+f');
+      await getEditorField(page).press('Control+f');
       await page.keyboard.type('UID-123');
       for (const key of ['Enter', 'Enter']) await page.keyboard.press(key);
       await page.locator('.cm-line:has(.cm-searchMatch-selected)', { hasText: 'user1230' }).waitFor();
@@ -284,7 +284,7 @@ export function testPillars(getContext: () => { world: TestStack; tab: Tab }): v
       assert.equal(await tab.page.locator('.event', { hasText: 'generated/' }).count(), 0);
       await write.remove(String(pid));
       await tab.signIn(world.stack.secrets.adminToken);
-      await settle(tab.page);
+      await waitUntilLoaded(tab.page);
     });
 
     test('a link to a pillar that the minion lacks says so, and Back on a phone leads to the list', async () => {
@@ -337,10 +337,12 @@ export function testPillars(getContext: () => { world: TestStack; tab: Tab }): v
     test('markup, invisible characters and bidirectional overrides are escaped on every screen', async () => {
       const { api } = await addUser(world, { sub: 'eve\u202e', roles: ['editor'] });
       const [collection, minion] = ['<i>c\u200b', 'm\u202etxt'];
-      await writeEstate(api).collection(collection);
-      await writeEstate(api).minion(MASTER, minion, [collection]);
+      await createEstateWriter(api).collection(collection);
+      await createEstateWriter(api).minion(MASTER, minion, [collection]);
       const target = { tgt_type: 'collection', collection_id: collection };
-      const { pid } = await writeEstate(api).pillar(target, '<b>n\u200b', { 'k\u202e': '<img src=x>\u009b' });
+      const { pid } = await createEstateWriter(api).pillar(target, '<b>n\u200b', {
+        'k\u202e': '<img src=x>\u009b',
+      });
       await waitForAuditRecord(`name=${encodeURIComponent('<b>n\u200b')}`);
       for (const screen of [
         `minions/${MASTER}/${encodeURIComponent(minion)}`,

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { findFlaws, settle, type Tab } from './browser.ts';
-import { editorField, editorText } from './editor.ts';
+import { type ConsoleTab, findAccessibilityProblems, waitUntilLoaded } from './browser.ts';
+import { getEditorField, readEditorText } from './editor.ts';
 import { addUser, MASTER } from './estate.ts';
-import { keyboardOf } from './keyboard.ts';
+import { createKeyboard } from './keyboard.ts';
 
 const MARKUP = '<img src=x> **Größer** 100% `now`';
 const WEB_SCREEN = `minions/${MASTER}/web-01`;
@@ -24,17 +24,17 @@ type Row = Record<string, unknown>;
  * Tests held writes, proposals and owned scopes. Each test continues from the previous one, and the suite leaves a
  * protection in place.
  */
-export function testProposals(getContext: () => { world: TestStack; tab: Tab }): void {
+export function testProposals(getContext: () => { world: TestStack; tab: ConsoleTab }): void {
   describe('reviewed changes', () => {
     const tokens = new Map<string, string>();
     const pids = new Map<string, string>();
     let world: TestStack;
-    let tab: Tab;
+    let tab: ConsoleTab;
     let proposal: string;
 
     before(async () => {
       ({ world, tab } = getContext());
-      const write = writeEstate(world.api);
+      const write = createEstateWriter(world.api);
       for (const [id = '', parent] of [['prod'], ['lab'], ['bench', 'lab']])
         await write.collection(id, parent);
       for (let i = 1; i <= 12; i++) await write.minion(MASTER, `web-${String(i).padStart(2, '0')}`, ['prod']);
@@ -54,18 +54,18 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
     }
     const fetchValue = async (name: string) => (await callApi('GET', `/pillars/${pids.get(name)}`)).value;
     const signIn = (user: string, screen: string) => tab.signIn(tokens.get(user) ?? '', screen);
-    const field = () => editorField(tab.page);
+    const field = () => getEditorField(tab.page);
     const reasonField = () => tab.page.getByLabel(/^Reason/u).last();
     const dialog = (name: string) => tab.page.getByRole('dialog', { name, exact: true });
     const waitForHeldDialog = () => dialog('Held by the protection prod.eu').waitFor();
     const listDecisions = async () => {
-      await settle(tab.page);
+      await waitUntilLoaded(tab.page);
       return await tab.page.locator('.decisions button').allTextContents();
     };
     /** Returns the proposals on the signed-in user's overview. */
     async function listPendingProposals(): Promise<string[]> {
       await tab.go('overview');
-      await settle(tab.page);
+      await waitUntilLoaded(tab.page);
       const links = tab.page
         .getByRole('region', { name: 'Waiting for you' })
         .locator('li a[href*=proposals]');
@@ -94,7 +94,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
       assert.ok(await tab.button('Propose').isDisabled());
       await page.keyboard.press('Escape');
       await tab.sees('Not done: this change is held by the protection prod.eu.');
-      assert.equal(await editorText(page), '<b>new</b>');
+      assert.equal(await readEditorText(page), '<b>new</b>');
       await page.keyboard.press('Enter');
       await waitForHeldDialog();
       await reasonField().fill('ä'.repeat(501));
@@ -132,7 +132,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
     test('a second person approves only the plan that is shown, and applies it', async () => {
       assert.deepEqual(await listPendingProposals(), []);
       await signIn('lead', 'proposals');
-      await settle(tab.page);
+      await waitUntilLoaded(tab.page);
       assert.deepEqual(await listPendingProposals(), [`Approve: ${MARKUP}`]);
       await tab.go('proposals');
       await tab.row(MARKUP).waitFor();
@@ -158,7 +158,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
       await tab.go(proposal);
       await tab.sees('since lead approved it');
       assert.deepEqual(await listDecisions(), ['Approve and apply', 'Approve', 'Reject']);
-      assert.deepEqual(await findFlaws(tab.page), []);
+      assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.button('Approve').click();
       await tab.button('Apply').click();
       await tab.button('Apply for 12 minions').click();
@@ -200,7 +200,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
       await save('night', 'motd', 'urgent');
       await waitForHeldDialog();
       await reasonField().fill('Clocks drift');
-      assert.deepEqual(await findFlaws(tab.page), []);
+      assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.button('Emergency').click();
       await tab.sees('motd was saved');
       assert.equal(await fetchValue('motd'), 'urgent');
@@ -215,7 +215,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
         ...['Clocks drift', 'timer', 'clock', 'Back again'],
         ...['Both', 'Both', MARKUP],
       ]);
-      assert.deepEqual(await findFlaws(tab.page), []);
+      assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await tab.page.getByLabel('Filter proposals').fill('dns');
       await tab.row('Clocks drift').waitFor({ state: 'detached' });
       await tab.row(/Both.*dns in collection prod/u).waitFor();
@@ -281,7 +281,11 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
     test('a proposed change to a long text shows only the changed line and its context', async () => {
       const text = Array.from({ length: 40 }, (_, i) => `server app${i + 1}:8080;\n`).join('');
       const headers = { 'colonnade-reason': 'A port', 'if-match': '*' };
-      const { pid } = await writeEstate(world.api).pillar({ ...PROD, collection_id: 'bench' }, 'vhost', text);
+      const { pid } = await createEstateWriter(world.api).pillar(
+        { ...PROD, collection_id: 'bench' },
+        'vhost',
+        text,
+      );
       const value = text.replace('app30:8080', 'app30:9090');
       const { id } = await callApi('PUT', `/pillars/${pid}?propose=true`, { value }, headers);
       await signIn('lead', `proposals/${id}`);
@@ -290,7 +294,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
         'server app30:8080;',
         'server app30:9090;',
       ]);
-      assert.deepEqual(await findFlaws(tab.page), []);
+      assert.deepEqual(await findAccessibilityProblems(tab.page), []);
       await callApi('POST', `/proposals/${id}/close`);
     });
 
@@ -362,7 +366,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
         );
       await set('propose=true', 'slow', 'Overtaken');
       await signIn('lead', 'proposals');
-      await settle(tab.page);
+      await waitUntilLoaded(tab.page);
       assert.ok((await listPendingProposals()).includes('Approve: Overtaken'));
       await set('emergency=true', 'fast', 'Faster');
       await tab.go('proposals');
@@ -374,7 +378,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
     });
 
     test('the approver sees the pillars of a minion that becomes protected', async () => {
-      const write = writeEstate(world.api);
+      const write = createEstateWriter(world.api);
       await write.minion(MASTER, 'joiner', []);
       await write.pillar({ tgt_type: 'minion', master: MASTER, minion_id: 'joiner' }, 'sudoers', 'intern');
       const headers = { 'colonnade-reason': 'Join', 'if-match': '*' };
@@ -385,7 +389,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
       await tab.sees('Pillars of 1 newly protected minion');
       const row = tab.page.getByLabel('Newly protected minions').locator('li', { hasText: 'sudoers' });
       assert.deepEqual(await row.locator('ins, a').allTextContents(), ['"intern"', `${MASTER}/joiner`]);
-      assert.deepEqual(await findFlaws(tab.page), []);
+      assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     });
 
     async function readSafeguards(selector = '.safeguards'): Promise<string> {
@@ -401,7 +405,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
         return await readSafeguards('.title .safeguards');
       };
       await signIn('author', 'overview');
-      await settle(page);
+      await waitUntilLoaded(page);
       const prod = await readScreenSafeguards('collections/prod');
       assert.match(
         prod,
@@ -417,7 +421,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
       await readScreenSafeguards(`pillars/${pids.get('dns')}`);
       await page.getByText('Defined in base').click();
       await tab.sees('"maxLength": 8');
-      assert.deepEqual(await findFlaws(page), []);
+      assert.deepEqual(await findAccessibilityProblems(page), []);
       await tab.go(`${WEB_SCREEN}?key=motd`);
       await tab.button('Set here for web-01').click();
       await page.getByLabel('Outcome').getByText('prod.eu requires 1 approval').waitFor();
@@ -443,7 +447,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
     });
 
     test("the reason given for a repository's pillar survives a schema's refusal", async () => {
-      await writeEstate(world.api).minion(MASTER, 'rig-1', ['bench']);
+      await createEstateWriter(world.api).minion(MASTER, 'rig-1', ['bench']);
       const ownerDialog = dialog('Owned by the repository main');
       await save('author', 'size', 'far too large');
       await ownerDialog.getByLabel('Reason').fill('Ticket 7');
@@ -459,7 +463,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
 
     test('the last approver approves and applies by keyboard, and the count on the tab drops', async () => {
       const { page } = tab;
-      const keyboard = keyboardOf(() => tab);
+      const keyboard = createKeyboard(() => tab);
       const value = { workers: 32n, upstreams: ['app-1:8080', 'app-2:8080'] };
       const headers = { 'colonnade-reason': 'More workers for the sale' };
       const { id } = await callApi(
@@ -474,7 +478,7 @@ export function testProposals(getContext: () => { world: TestStack; tab: Tab }):
         page.getByRole('link', { name: `Proposals ${count}`, exact: true }).waitFor();
       await signIn('lead', `proposals/${id}`);
       await waitForCount(waitingCount);
-      await settle(page);
+      await waitUntilLoaded(page);
       assert.deepEqual(await page.locator('main h2').allTextContents(), [
         'Changes',
         'Effects on 12 minions',

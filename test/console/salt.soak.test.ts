@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { reasonToSkip } from '../salt/full-stack.ts';
+import { findSaltSkipReason } from '../salt/full-stack.ts';
 import { startSalt } from '../support/salt.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
-import { launchBrowser, openTab, settle, withoutBrowser } from './browser.ts';
-import { editorField, editorText } from './editor.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
+import { browserSkipReason, launchBrowser, openTab, waitUntilLoaded } from './browser.ts';
+import { getEditorField, readEditorText } from './editor.ts';
 import { MASTER } from './estate.ts';
-import { keyboardOf } from './keyboard.ts';
+import { createKeyboard } from './keyboard.ts';
 
 const MINION = 'web-1';
-const skip = withoutBrowser || (await reasonToSkip());
+const skip = browserSkipReason || (await findSaltSkipReason());
 
 test('the keyboard alone gives a real minion a collection, a secret field and an override, and undoes it', {
   skip,
   timeout: 900_000,
 }, async () => {
-  await using world = await stackForTests();
+  await using world = await startTestStack();
   const { redis, secrets, api } = world.stack;
   const { redisUser, redisPassword, token } = await world.addMaster(MASTER);
-  await writeEstate(world.api).minion(MASTER, MINION, []);
+  await createEstateWriter(world.api).minion(MASTER, MINION, []);
   await using salt = await startSalt({
     version: '3008',
     install: 'folder',
@@ -43,13 +43,13 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await using browser = await launchBrowser();
   const tab = await openTab(browser, api.url);
   const { page } = tab;
-  const { activate, enter, press, tabTo, type } = keyboardOf(() => tab);
+  const { activate, enter, press, tabTo, type } = createKeyboard(() => tab);
 
   await page.goto(`${api.url}/console/`);
   await tabTo(page.getByLabel('API token'));
   await type(secrets.adminToken);
   await press('Enter');
-  await settle(page);
+  await waitUntilLoaded(page);
   await page.keyboard.type('gc');
   await activate('New collection');
   await type('web');
@@ -65,7 +65,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
 
   await activate('New pillar');
   await enter('Name', 'db');
-  await tabTo(editorField(page));
+  await tabTo(getEditorField(page));
   await type('host: db-1\npassword: !secret hunter2\nport: 5432');
   await activate('Save for 1 minion');
   await tab.sees('db was created for web');
@@ -76,10 +76,10 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await type(MINION);
   await press('Enter');
   await activate(`Set here for ${MINION}`);
-  await tabTo(editorField(page));
-  assert.match(await editorText(page), /port: 5432\n?$/u);
+  await tabTo(getEditorField(page));
+  assert.match(await readEditorText(page), /port: 5432\n?$/u);
   await press('Control+End');
-  if ((await editorText(page)).endsWith('\n')) await press('Backspace');
+  if ((await readEditorText(page)).endsWith('\n')) await press('Backspace');
   for (const _ of '5432') await press('Backspace');
   await type('6432');
   await activate(/^Save for/u);

@@ -1,20 +1,21 @@
-import { settle, type Tab } from './browser.ts';
-import { editorText } from './editor.ts';
-import { DESK, SHOP, VAULT } from './estate.ts';
+import { type ConsoleTab, waitUntilLoaded } from './browser.ts';
+import { readEditorText } from './editor.ts';
+import { DESK_SCREEN, SHOP_SCREEN, VAULT_SCREEN } from './estate.ts';
 
-/** Every screen of the `fillStory` estate after `holdBackValue`, for screenshots and accessibility checks. */
-export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, string>) {
+/** Every screen of the `fillShopEstate` estate after `holdBackValue`, for screenshots and accessibility checks. */
+export function createScenes({ page, go, button, sees }: ConsoleTab, pids: Map<string, string>) {
   const open = async (screen: string, text: string | RegExp) => {
     await go(screen);
     await sees(text);
-    await settle(page);
+    await waitUntilLoaded(page);
   };
   return {
     overview: () => open('overview', 'created'),
-    minion: () => open(SHOP, 'As before').then(() => page.locator('.history li').first().waitFor()),
-    past: () => open(`${SHOP}?at=${new Date(Date.now() - 6 * 3_600_000).toISOString()}`, 'Differs from now'),
+    minion: () => open(SHOP_SCREEN, 'As before').then(() => page.locator('.history li').first().waitFor()),
+    past: () =>
+      open(`${SHOP_SCREEN}?at=${new Date(Date.now() - 6 * 3_600_000).toISOString()}`, 'Differs from now'),
     async 'put-back'() {
-      await go(`${SHOP}?key=payment_host`);
+      await go(`${SHOP_SCREEN}?key=payment_host`);
       await button(/^Put back/u).click();
       await sees('Save for 24 minions');
     },
@@ -22,12 +23,12 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
       await go(`pillars/${pids.get('shops/nginx')}`);
       await button('Change').click();
       const field = page.getByLabel('Value', { exact: true });
-      await field.fill((await editorText(page)).replace('16', '32'));
+      await field.fill((await readEditorText(page)).replace('16', '32'));
       await sees('Get this value');
     },
-    policies: () => open(`${DESK}?show=policies`, /Legal notice.*Discarded/u),
-    definitions: () => open(`${DESK}?q=l&key=directive/legal`, 'Policy definitions'),
-    waiting: () => open(VAULT, 'not accepted yet'),
+    policies: () => open(`${DESK_SCREEN}?show=policies`, /Legal notice.*Discarded/u),
+    definitions: () => open(`${DESK_SCREEN}?q=l&key=directive/legal`, 'Policy definitions'),
+    waiting: () => open(VAULT_SCREEN, 'not accepted yet'),
     minions: () => open('minions', 'on 2 masters'),
     collections: () => open('collections/offices', 'Policy definitions'),
     activity: () => open('activity', 'created'),

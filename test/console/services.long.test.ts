@@ -1,19 +1,26 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { eventually } from '../events/patience.ts';
-import { findFlaws, launchBrowser, openTab, settle, type Tab, withoutBrowser } from './browser.ts';
+import {
+  browserSkipReason,
+  type ConsoleTab,
+  findAccessibilityProblems,
+  launchBrowser,
+  openTab,
+  waitUntilLoaded,
+} from './browser.ts';
 import { addUser } from './estate.ts';
-import { keyboardOf } from './keyboard.ts';
-import { type System, startSystem } from './system-estate.ts';
+import { createKeyboard } from './keyboard.ts';
+import { startSystem, type TestSystem } from './system-estate.ts';
 
 const MARKUP = '<b>first</b>';
 
-describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
+describe("a service's page", { skip: browserSkipReason, timeout: 900_000 }, () => {
   const resources = new AsyncDisposableStack();
-  let system: System;
-  let shop: Awaited<ReturnType<System['addDeadLetters']>>;
-  let tab: Tab;
-  const { activate } = keyboardOf(() => tab);
+  let system: TestSystem;
+  let shop: Awaited<ReturnType<TestSystem['addDeadLetters']>>;
+  let tab: ConsoleTab;
+  const { activate } = createKeyboard(() => tab);
   const region = (name: string) => tab.page.getByRole('region', { name, exact: true });
   const waitForRegionText = (name: string, hasText: string | RegExp) =>
     region(name).filter({ hasText }).waitFor();
@@ -30,7 +37,7 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     shop = await system.addDeadLetters([MARKUP, 'second', 'third', 'fourth', 'fifth']);
     tab = await openTab(resources.use(await launchBrowser()), system.world.stack.api.url);
     await tab.signIn(system.world.stack.secrets.adminToken);
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
   after(() => resources.disposeAsync());
@@ -42,7 +49,7 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     await waitForRegionText('Refused events', /<i>odd<\/i>.*"order.lost" is not declared/u);
     await waitForRegionText('Subscribers', 'billing');
     await waitForRegionText('Hosts', new RegExp(`${shop.enrolment}.*Enrolled`, 'u'));
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
   });
 
   test('an older event is found by its ID, and its data is exact and stays text', async () => {
@@ -83,7 +90,7 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     await tab.page.getByRole('link', { name: 'The subscriber billing has dead letters' }).click();
     await tab.button(MARKUP).click();
     await waitForDialogText(/HTTP 500.*"currency": "EUR"/su);
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     system.receiver.events = 204;
     await choose('Redeliver');
     assert.deepEqual(await waitForDeliveries(1), [MARKUP]);

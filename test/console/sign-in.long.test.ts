@@ -10,22 +10,27 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { HealthReport } from '@colonnade/contracts';
 import type { BrowserContext, Page } from 'playwright-core';
-import { findIssuerFault } from '../../packages/identity/src/index.ts';
+import { findIssuerProblem } from '../../packages/identity/src/index.ts';
 import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { type ApiWorld, plain, sendPlain, startWorld } from '../../services/pillar-api/test/support.ts';
-import { cliProgram } from '../support/bundles.ts';
-import { freePort } from '../support/free-port.ts';
+import {
+  type ApiWorld,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../services/pillar-api/test/support.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
-import { KEYCLOAK_CLAIMS, startKeycloak, withoutKeycloak } from '../support/keycloak.ts';
+import { KEYCLOAK_CLAIMS, skipWithoutKeycloak, startKeycloak } from '../support/keycloak.ts';
 import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc-provider.ts';
 import { tempDir } from '../support/temp.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { launchBrowser, withoutBrowser } from './browser.ts';
+import { browserSkipReason, launchBrowser } from './browser.ts';
 
 const SECRET = 'only-after-sign-in';
 
-const skip = withoutBrowser || (isSoakTest && withoutKeycloak);
+const skip = browserSkipReason || (isSoakTest && skipWithoutKeycloak);
 
 describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, timeout: 600_000 }, () => {
   const resources = new AsyncDisposableStack();
@@ -44,7 +49,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
 
   before(async () => {
     dir = resources.use(await tempDir('sign-in')).path;
-    port = String(await freePort());
+    port = String(await findFreePort());
     const apis: string[] = [];
     let requestCount = 0;
     url = await serve((incoming, response) => {
@@ -82,11 +87,11 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await writeFile(SIGN_IN_FILE, JSON.stringify({ url, people, ci: [rule] }));
     await writeFile(OIDC_CLIENT_SECRET_FILE, 'client-secret\n', { mode: 0o600 });
     world = resources.use(
-      await startWorld({ env: { SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE }, kmsEnv: { SIGN_IN_FILE } }),
+      await startApiWorld({ env: { SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE }, kmsEnv: { SIGN_IN_FILE } }),
     );
     apis.push(world.api.url, (await world.startApi()).url);
     const pillar = { tgt_type: 'root', name: 'key', value: SECRET, is_secret: true };
-    pid = String(plain(await sendPlain(world.admin, 'POST', '/pillars', pillar)).pid);
+    pid = String(toPlainBody(await sendPlain(world.admin, 'POST', '/pillars', pillar)).pid);
     context = await resources.use(await launchBrowser()).newContext();
     context.setDefaultTimeout(45_000);
   });
@@ -110,7 +115,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
   };
   const options = () => ({ env: { XDG_CONFIG_HOME: dir, BROWSER: '/bin/true' }, cwd: dir });
   const colonnade = (args: string[], stdin = '') =>
-    runInPipe([process.execPath, cliProgram(), ...args], { ...options(), stdin });
+    runInPipe([process.execPath, getCliPath(), ...args], { ...options(), stdin });
   const revealByCommand = async () =>
     assert.match((await colonnade(['pillar', 'reveal', pid])).stdout, new RegExp(SECRET, 'u'));
 
@@ -121,7 +126,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     followPrompt: (match: RegExpExecArray) => Promise<void>,
   ) {
     await context.clearCookies();
-    const child = spawn(process.execPath, [cliProgram(), 'login', '--url', url, ...args], options());
+    const child = spawn(process.execPath, [getCliPath(), 'login', '--url', url, ...args], options());
     resources.defer(() => void child.kill());
     const closed = once(child, 'close');
     let output = '';
@@ -152,7 +157,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await click(second, 'Account of ann');
     await click(second, 'Sign out');
     for (const signedOutPage of [page, second]) await signedOutPage.getByLabel('API token').waitFor();
-    assert.ok(!JSON.stringify(plain(await world.admin.send('GET', '/tokens'))).includes('"ann"'));
+    assert.ok(!JSON.stringify(toPlainBody(await world.admin.send('GET', '/tokens'))).includes('"ann"'));
     await second.close();
 
     await page.getByLabel('API token').fill(world.adminToken);
@@ -187,7 +192,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
       },
     );
     const countTokens = async () =>
-      (plain(await world.admin.send('GET', '/tokens')).items as unknown[]).length;
+      (toPlainBody(await world.admin.send('GET', '/tokens')).items as unknown[]).length;
     const tokenCount = await countTokens();
     await colonnade(['logout']);
     assert.equal(await countTokens(), tokenCount - 1);
@@ -207,13 +212,15 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
       code_challenge: verifier,
     });
     const address = new URL(
-      String(plain(await world.admin.send('GET', `/sign-in?${query}`)).authorization_url),
+      String(toPlainBody(await world.admin.send('GET', `/sign-in?${query}`)).authorization_url),
     );
     // Keycloak refuses an unknown scope, but oidc-provider ignores it.
     if (isSoakTest) address.searchParams.set('scope', 'openid groups');
     else address.searchParams.set('prompt', 'none');
     const callback_url = (await fetch(address, { redirect: 'manual' })).headers.get('location');
-    const { detail } = plain(await sendPlain(world.admin, 'POST', '/sign-in', { callback_url, verifier }));
+    const { detail } = toPlainBody(
+      await sendPlain(world.admin, 'POST', '/sign-in', { callback_url, verifier }),
+    );
     assert.match(
       String(detail),
       isSoakTest ? /check "scopes".*says: Invalid scopes/u : /says: End-User authentication is required/u,
@@ -221,12 +228,12 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
   });
 
   test('an address with an extra slash is reported along with the right one', async () => {
-    const problem = String(await findIssuerFault(`${issuer}/`));
+    const problem = String(await findIssuerProblem(`${issuer}/`));
     assert.ok(problem.includes(`configured as "${issuer}/" but calls itself "${issuer}"`), problem);
   });
 
   test('once the issuer stops, health, the metric and new sign-ins name it, and existing ones keep working', async () => {
-    const fetchHealth = async () => plain(await world.admin.send('GET', '/health')) as HealthReport;
+    const fetchHealth = async () => toPlainBody(await world.admin.send('GET', '/health')) as HealthReport;
     const longWait = { limitMs: 90_000, everyMs: 500 };
     const isIssuerHealthy = async () =>
       (await fetchHealth()).issuers?.some(
@@ -254,7 +261,10 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     };
     const refusal = await waitFor('a refused sign-in', findRefusal, longWait);
     assert.equal(refusal.status, 503);
-    assert.match(String(plain(refusal).detail), /cannot read the OpenID configuration .*\(ECONNREFUSED\)/u);
+    assert.match(
+      String(toPlainBody(refusal).detail),
+      /cannot read the OpenID configuration .*\(ECONNREFUSED\)/u,
+    );
     await revealByCommand();
   });
 });

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { ANY, ok } from '../../services/pillar-api/test/reviewers.ts';
-import { writePast } from '../support/fleet-past.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
-import { launchBrowser, openTab, type Tab, withoutBrowser } from './browser.ts';
-import { MASTER, SHOP } from './estate.ts';
+import { IF_MATCH_ANY, sendOk } from '../../services/pillar-api/test/reviewers.ts';
+import { seedFleetHistory } from '../support/fleet-past.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
+import { browserSkipReason, type ConsoleTab, launchBrowser, openTab } from './browser.ts';
+import { MASTER, SHOP_SCREEN } from './estate.ts';
 import { testPillars } from './pillars-suite.ts';
 import { testProposals } from './proposals-suite.ts';
 
-describe('the console on an initially empty estate', { skip: withoutBrowser }, () => {
+describe('the console on an initially empty estate', { skip: browserSkipReason }, () => {
   const resources = new AsyncDisposableStack();
   let world: TestStack;
-  let tab: Tab;
+  let tab: ConsoleTab;
   before(async () => {
-    world = resources.use(await stackForTests());
+    world = resources.use(await startTestStack());
     tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
     await tab.signIn(world.stack.secrets.adminToken, 'minions');
     await tab.sees('No minions yet');
@@ -36,15 +36,15 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
       await tab.sees(text);
     }
     await world.addMaster(MASTER);
-    await writeEstate(world.api).minion(MASTER, 'shop-1.example', []);
-    await tab.go(SHOP);
+    await createEstateWriter(world.api).minion(MASTER, 'shop-1.example', []);
+    await tab.go(SHOP_SCREEN);
     await tab.sees('This minion gets no pillar');
   });
 
   test('a loading screen keeps its title and columns, and offers a retry after an error', async () => {
     const { page } = tab;
     for (const [screen, route, subject, remainingText] of [
-      [SHOP, '/explain', 'this minion', /^shop-1.example.*Pillar.*Value/su],
+      [SHOP_SCREEN, '/explain', 'this minion', /^shop-1.example.*Pillar.*Value/su],
       ['minions', '/minions', 'the minions', /^Minions.*Collections/su],
       ['collections', '/collections', 'the collections', /^Collections/u],
       [`pillars/${crypto.randomUUID()}`, '/versions', 'this pillar', /^Pillar/u],
@@ -75,8 +75,8 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
   test('gone and re-keyed minions are marked, and can be filtered', async () => {
     const keys = ['rebuilt-1', 'retired-1'];
     await world.addMaster('old');
-    for (const id of keys) await writeEstate(world.api).minion('old', id, []);
-    await writePast(world.stack.storePath, 'old', [
+    for (const id of keys) await createEstateWriter(world.api).minion('old', id, []);
+    await seedFleetHistory(world.stack.storePath, 'old', [
       { daysAgo: 2, keys },
       { daysAgo: 0, keys: [], newKeys: ['rebuilt-1'] },
     ]);
@@ -91,8 +91,8 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
     // The following tests count the estate's minions.
     await tab.go('tokens');
     const admin = { url: world.stack.api.url, token: world.stack.secrets.adminToken };
-    for (const id of keys) await ok(admin, `DELETE /masters/old/minions/${id}`, undefined, ANY);
-    await ok(admin, 'DELETE /masters/old', undefined, ANY);
+    for (const id of keys) await sendOk(admin, `DELETE /masters/old/minions/${id}`, undefined, IF_MATCH_ANY);
+    await sendOk(admin, 'DELETE /masters/old', undefined, IF_MATCH_ANY);
   });
 
   testPillars(() => ({ world, tab }));

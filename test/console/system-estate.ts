@@ -5,17 +5,17 @@ import { request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
-import { freePort } from '@colonnade/embedded/servers';
+import { findFreePort } from '@colonnade/embedded/servers';
 import { startControlPlane } from '../../services/tls-rotator/test/control-plane.ts';
-import { makeCa } from '../../services/tls-rotator/test/pki.ts';
+import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
 import { startRotatorProcess } from '../../services/tls-rotator/test/support.ts';
 import { eventually } from '../events/patience.ts';
-import { outsideOf } from '../events/world.ts';
-import { stackForTests } from '../support/stack.ts';
+import { createExchangeTestClient } from '../events/world.ts';
+import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { MASTER } from './estate.ts';
 
-export type System = Awaited<ReturnType<typeof startSystem>>;
+export type TestSystem = Awaited<ReturnType<typeof startSystem>>;
 
 /** Starts an empty installation with an exchange, an audit webhook, and a port for a cluster's audit records. */
 export async function startSystem() {
@@ -41,11 +41,11 @@ export async function startSystem() {
     contexts: [{ name: 'main', context: { cluster: 'siem' } }],
     clusters: [{ name: 'siem', cluster: { server: `${origin}/audit` } }],
   };
-  const ca = makeCa(dir, 'ingest');
+  const ca = createTestCa(dir, 'ingest');
   const { cert, key } = ca.issue('ingest', { names: ['IP:127.0.0.1'] });
-  const ingest = { port: await freePort(), token: crypto.randomUUID() };
+  const ingest = { port: await findFreePort(), token: crypto.randomUUID() };
   const world = setup.use(
-    await stackForTests({
+    await startTestStack({
       exchangePort: 0,
       auditWebhookFile: await write('webhook.kubeconfig', JSON.stringify(kubeconfig)),
       env: {
@@ -59,7 +59,7 @@ export async function startSystem() {
       },
     }),
   );
-  const { admin, register } = outsideOf(world.stack);
+  const { admin, register } = createExchangeTestClient(world.stack);
   const resources = setup.move();
   return {
     world,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TlsReport } from '@colonnade/contracts';
 import { describeNode, describeRotation } from '../../packages/console/app/screens/system/rotation-state.ts';
-import { addSample, growthOf } from '../../packages/console/app/screens/system/traffic.ts';
+import { addSample, computeCounterGrowth } from '../../packages/console/app/screens/system/traffic.ts';
 
 test('traffic is the growth of a counter within a minute, and a new process is not traffic', () => {
   let samples: ReturnType<typeof addSample> = [];
@@ -12,7 +12,7 @@ test('traffic is the growth of a counter within a minute, and a new process is n
       parts: [{ name: 'pillar-merger', state: 'working', problems: [], count: total }],
       services: [{ name: 'pillar-merger', version: '1', started_at: started }],
     });
-    return growthOf(samples, 'pillar-merger');
+    return computeCounterGrowth(samples, 'pillar-merger');
   };
   assert.deepEqual(
     [count(0, 100), count(5, 120), count(10, undefined), count(64, 121), count(70, 900, 'late')],

@@ -3,28 +3,28 @@ import { after, afterEach, before, describe, test } from 'node:test';
 import { eventually } from '../events/patience.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { skipWithoutNodes } from '../support/kube-nodes/network.ts';
-import { writeEstate } from '../support/stack.ts';
+import { createEstateWriter } from '../support/stack.ts';
 import {
+  browserSkipReason,
+  type ConsoleTab,
   DESKTOP,
-  findFlaws,
+  findAccessibilityProblems,
   launchBrowser,
   openTab,
   PHONE,
-  settle,
-  type Tab,
-  withoutBrowser,
+  waitUntilLoaded,
 } from './browser.ts';
-import { addUser, GATE, MASTER, writeHook } from './estate.ts';
-import { keyboardOf } from './keyboard.ts';
-import { type System, startSystem } from './system-estate.ts';
+import { addUser, GATE_HOOK, MASTER, writeHook } from './estate.ts';
+import { createKeyboard } from './keyboard.ts';
+import { startSystem, type TestSystem } from './system-estate.ts';
 
 const nodesSkipReason = (await skipWithoutKube()) || skipWithoutNodes();
 
-describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => {
+describe('the System screen', { skip: browserSkipReason, timeout: 900_000 }, () => {
   const resources = new AsyncDisposableStack();
-  let system: System;
-  let tab: Tab;
-  const { tabTo, press, activate } = keyboardOf(() => tab);
+  let system: TestSystem;
+  let tab: ConsoleTab;
+  const { tabTo, press, activate } = createKeyboard(() => tab);
   const box = (name: string) => tab.page.locator(`.box-${name}`);
   const waitForBoxText = (name: string, text: string | RegExp) =>
     box(name).filter({ hasText: text }).waitFor();
@@ -45,7 +45,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
 
   test('an empty installation offers the first step, and says how to add what is missing', async () => {
     await tab.sees('colonnade master create NAME');
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await follow('see what is running');
     for (const name of [
       'pillar-api',
@@ -76,7 +76,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     await waitForBoxText('masters', 'Working');
     await tab.page.locator('.from-masters.moving').waitFor();
     assert.equal(await tab.page.evaluate('document.getAnimations().length'), 0, 'motion is reduced');
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
   });
 
   test('the keyboard reaches every box, and each leads to a view that describes it', async () => {
@@ -108,7 +108,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     assert.doesNotMatch(await tab.page.content(), /correct horse/u);
     await activate('Reveal for 30 s');
     await tab.sees('correct horse');
-    assert.deepEqual(await findFlaws(tab.page), []);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await tab.go('activity');
     await tab.page.locator('.event', { hasText: 'the state of task' }).getByRole('link').first().click();
     await tab.page.getByRole('heading', { name: 'Tasks / deploy' }).waitFor();
@@ -135,7 +135,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
   test("on a phone, Activity folds its filters away, and a minion's scopes keep their headings", async () => {
     await tab.page.setViewportSize(PHONE);
     await tab.go('activity');
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
     assert.equal(await tab.page.getByLabel('User').isVisible(), false);
     await tab.button('Filters').click();
     await tab.page.getByLabel('User').waitFor();
@@ -146,7 +146,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
 
   test("both buttons start a generation, which names its minions and marks a hook's warning", async () => {
     await writeHook(system.world, 'echo "slow today" >&2; exit 40', 'policy-generation-started/10-cmdb');
-    await writeHook(system.world, 'test "$RUDDER_NODE_ID" != db-1.example', GATE);
+    await writeHook(system.world, 'test "$RUDDER_NODE_ID" != db-1.example', GATE_HOOK);
     await tab.go('system/generations');
     const fetchLastGeneration = async () => (await system.admin('GET /generations/current')).last;
     for (const [name, all] of [
@@ -174,7 +174,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
       ['system:kube-scheduler', 'update', 'leases', 'kube-scheduler'],
       ['admin', 'update', 'ingresstlses', 'common-tls'],
     ]);
-    await writeEstate(system.world.api).pillar({ tgt_type: 'root' }, 'latest', 'yes');
+    await createEstateWriter(system.world.api).pillar({ tgt_type: 'root' }, 'latest', 'yes');
     await eventually(
       'the records',
       async () => (await system.admin('GET /audit?name=latest&kind=change')).items.length > 0,
@@ -223,8 +223,8 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     const nodes = tab.page.getByRole('table', { name: 'Nodes of common-tls' }).locator('tbody tr');
     await nodes.filter({ hasText: /Stopping|Starting/u }).waitFor();
     assert.equal(await nodes.filter({ hasText: 'Pending' }).count(), 1);
-    await settle(tab.page);
-    assert.deepEqual(await findFlaws(tab.page), []);
+    await waitUntilLoaded(tab.page);
+    assert.deepEqual(await findAccessibilityProblems(tab.page), []);
     await rotator.kill();
     await tab.go('system');
     await waitForBoxText('tls-rotator', 'Not responding');

@@ -2,12 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
-import { markerOf, withState } from '@colonnade/value/outline';
-import { describeAction } from '../../packages/api-client/src/audit-sentences.ts';
-import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
-import { maskSealed, verbOfPillar, wordEntry } from '../../packages/console/app/screens/activity/wording.ts';
+import { buildGenerateMarker, createMarker } from '@colonnade/value/outline';
+import { describeAuditAction } from '../../packages/api-client/src/audit-sentences.ts';
+import { describeOtherValue, formatChange } from '../../packages/console/app/lib/changes.ts';
+import {
+  describeEntry,
+  getLastWriteVerb,
+  maskSealed,
+} from '../../packages/console/app/screens/activity/wording.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
-import { describeInWords } from '../../packages/console/app/screens/proposals/words.ts';
+import { describeMembershipOrMove } from '../../packages/console/app/screens/proposals/words.ts';
 
 const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
 
@@ -42,7 +46,7 @@ test('the note for a rotation omits the unchanged recipe', () => {
   const buildGenerated = (made_at: string) => ({
     op: 'update',
     name: 'pin',
-    outline: withState(markerOf('!generate', { type: 'password' }), { made_at }),
+    outline: buildGenerateMarker(createMarker('!generate', { type: 'password' }), { made_at }),
   });
   const [current, previous] = [
     buildGenerated('2026-01-02T00:00:00.000Z'),
@@ -69,47 +73,50 @@ test('a reference whose target changes is described by its path', () => {
       { path: 'connections', value: connections, is_secret: false, from: [] },
     ],
   });
-  assert.equal(showChange(buildResolved(16n), buildResolved(2n)), 'connections: 16 → 2');
-  assert.equal(contrast(buildResolved(16n), 'is now', buildResolved(2n)), 'connections is now 2');
+  assert.equal(formatChange(buildResolved(16n), buildResolved(2n)), 'connections: 16 → 2');
+  assert.equal(describeOtherValue(buildResolved(16n), 'is now', buildResolved(2n)), 'connections is now 2');
   const buildWholeReference = (value: bigint) => ({
     outline: { '!ref': 'nginx:workers' },
     fields: [{ path: '', value, is_secret: false, from: [] }],
   });
-  assert.equal(showChange(buildWholeReference(16n), buildWholeReference(2n)), '16 → 2');
+  assert.equal(formatChange(buildWholeReference(16n), buildWholeReference(2n)), '16 → 2');
 });
 
 test('a note says what happened to a list item or a secret', () => {
   const [two, three] = [{ value: ['git', 'vim'] }, { value: ['git', 'vim', 'htop'] }];
-  assert.equal(contrast(two, 'was', three), 'removed htop');
-  assert.equal(contrast(two, 'is now', three), 'added htop');
+  assert.equal(describeOtherValue(two, 'was', three), 'removed htop');
+  assert.equal(describeOtherValue(two, 'is now', three), 'added htop');
   assert.equal(
-    contrast({ value: { tools: three.value } }, 'was', { value: { tools: two.value } }),
+    describeOtherValue({ value: { tools: three.value } }, 'was', { value: { tools: two.value } }),
     'tools: added htop',
   );
-  const sealed = (id: string) => ({ outline: { password: markerOf('!sealed', id) } });
-  assert.equal(contrast(sealed('b'), 'was', sealed('a')), 'password: secret replaced');
+  const sealed = (id: string) => ({ outline: { password: createMarker('!sealed', id) } });
+  assert.equal(describeOtherValue(sealed('b'), 'was', sealed('a')), 'password: secret replaced');
 });
 
 test('a note skips the long prefix that two keys share', () => {
   const key = (end: string) => `ssh-rsa AAAAB3NzaC1yc2EAAAADAQABAAABAQ${end}`;
-  assert.equal(contrast({ value: key('new') }, 'was', { value: key('old') }), 'was …ABAQold');
+  assert.equal(describeOtherValue({ value: key('new') }, 'was', { value: key('old') }), 'was …ABAQold');
   assert.equal(
-    showChange({ value: { a: key('old') } }, { value: { a: key('new') } }),
+    formatChange({ value: { a: key('old') } }, { value: { a: key('new') } }),
     'a: …ABAQold → …ABAQnew',
   );
 });
 
 test('a note never claims that two versions of a whole secret differ', () => {
   const secret = (op: string) => ({ is_secret: true, op });
-  assert.equal(contrast(secret('restore'), 'was', secret('delete')), 'was deleted');
-  assert.equal(contrast(secret('restore'), 'was', secret('update')), 'was a secret that may differ');
-  assert.equal(contrast(secret('delete'), 'was', secret('update')), 'was a secret');
-  assert.equal(contrast({ value: 'unsealed' }, 'was', secret('create')), 'was a secret');
+  assert.equal(describeOtherValue(secret('restore'), 'was', secret('delete')), 'was deleted');
+  assert.equal(
+    describeOtherValue(secret('restore'), 'was', secret('update')),
+    'was a secret that may differ',
+  );
+  assert.equal(describeOtherValue(secret('delete'), 'was', secret('update')), 'was a secret');
+  assert.equal(describeOtherValue({ value: 'unsealed' }, 'was', secret('create')), 'was a secret');
 });
 
 function describeCall(
   request: string,
-  overrides: Partial<Parameters<typeof describeAction>[0]> = {},
+  overrides: Partial<Parameters<typeof describeAuditAction>[0]> = {},
 ): string {
   const [method = '', route = ''] = request.split(' ');
   const params = Object.fromEntries([...route.matchAll(/:(\w+)/gu)].map(([, key]) => [key, 'N']));
@@ -123,7 +130,7 @@ function describeCall(
     uri: route,
     status: 200,
   } as const;
-  const { deed, object, where, rest } = describeAction({ ...record, ...overrides });
+  const { deed, object, where, rest } = describeAuditAction({ ...record, ...overrides });
   return [deed, object].filter(Boolean).join(' ') + where + rest;
 }
 
@@ -177,8 +184,8 @@ test('no operation is described with a truncated plural or as "created the" foll
 
 test('a pillar that was only created is not described as changed, even without its history', () => {
   const [monday, tuesday] = ['2026-01-05T00:00:00.000Z', '2026-01-06T00:00:00.000Z'];
-  assert.equal(verbOfPillar({ created_at: monday, updated_at: monday }), 'created');
-  assert.equal(verbOfPillar({ created_at: monday, updated_at: tuesday }), 'changed');
+  assert.equal(getLastWriteVerb({ created_at: monday, updated_at: monday }), 'created');
+  assert.equal(getLastWriteVerb({ created_at: monday, updated_at: tuesday }), 'changed');
 });
 
 test('a move or a rename names both ends, whether the entry comes from the audit log or the pillar', () => {
@@ -189,8 +196,8 @@ test('a move or a rename names both ends, whether the entry comes from the audit
     buildVersion('banner', 'db'),
     buildVersion('banner', 'web-9'),
   ];
-  const formatEntry = (...args: Parameters<typeof wordEntry>) => {
-    const { deed, object, where } = wordEntry(...args);
+  const formatEntry = (...args: Parameters<typeof describeEntry>) => {
+    const { deed, object, where } = describeEntry(...args);
     return `${deed} ${object}${where}`;
   };
   const pillarEntry = { deed: 'changed', object: 'banner', clock: 7 };
@@ -208,7 +215,14 @@ test('the feed shows a secret field as dots', () => {
 
 test("a change to a minion's memberships is a sentence", () => {
   const describeMembership = (op: 'create' | 'update' | 'delete', before?: string[], after?: string[]) =>
-    describeInWords({ op, kind: 'minion', scope: 'minion m/shop-2', path: 'collections', before, after });
+    describeMembershipOrMove({
+      op,
+      kind: 'minion',
+      scope: 'minion m/shop-2',
+      path: 'collections',
+      before,
+      after,
+    });
   assert.equal(describeMembership('update', ['web', 'cache'], ['web']), 'm/shop-2 leaves cache.');
   assert.equal(describeMembership('create', undefined, ['web']), 'm/shop-2 is added, and joins web.');
   assert.equal(describeMembership('delete', ['web']), 'm/shop-2 is deleted, and leaves web.');

@@ -2,14 +2,14 @@
 import path from 'node:path';
 import { installFromConda } from '../support/conda.ts';
 import { unpackContainerTools } from './container-tools.ts';
-import type { Host } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import type { Site } from './site.ts';
 
 /**
  * The cgroup v1 controllers that Docker needs, for `startSite`. The host shares the other controllers with this machine,
  * so they are unmounted before Docker can create groups in them.
  */
-export const CONTROLLERS = ['devices', 'freezer', 'pids'];
+export const CGROUP_CONTROLLERS = ['devices', 'freezer', 'pids'];
 
 const PLUGIN = '/usr/local/lib/docker/cli-plugins/docker-compose';
 
@@ -23,9 +23,9 @@ ExecStart=/usr/local/bin/dockerd --storage-driver overlay2 --exec-opt native.cgr
   --bridge none --iptables=false --ip-forward=false --ip-masq=false --oom-score-adjust 0`;
 
 /** Replaces the host's Node.js and servers with Docker and Compose, starts the engine, and loads the images. */
-export async function startEngine(
+export async function startDockerEngine(
   { operator, hosts }: Site,
-  host: Host,
+  host: SimulatedHost,
   archives: readonly string[],
 ): Promise<void> {
   const [tools, compose] = [await unpackContainerTools(), await installFromConda('deployTools')];
@@ -36,14 +36,14 @@ export async function startEngine(
   -C ../bin docker docker-init tini-static containerd containerd-shim-runc-v2 | ${ssh} tar -x -C /usr/local/bin`);
   await host.sh(`set -e
 mkdir -p $(dirname ${PLUGIN}); ln -s /usr/local/bin/docker-compose ${PLUGIN}
-findmnt -rn -t cgroup -o TARGET | grep -Ev '/(systemd|${CONTROLLERS.join('|')})$' | xargs -r umount
+findmnt -rn -t cgroup -o TARGET | grep -Ev '/(systemd|${CGROUP_CONTROLLERS.join('|')})$' | xargs -r umount
 echo '${UNIT}' >/etc/systemd/system/docker.service
 systemctl start docker || { journalctl -n 20 -u docker >&2; exit 1; }`);
   for (const archive of archives) await operator.run(`${ssh} docker load <'${archive}'`);
 }
 
 /** conda-forge's build of Compose calls its version "dev", so this wraps it in a script that reports a number. */
-export async function giveComposeVersion(host: Host): Promise<void> {
+export async function stubComposeVersion(host: SimulatedHost): Promise<void> {
   await host.sh(`rm ${PLUGIN}; cat >${PLUGIN} <<'END'; chmod +x ${PLUGIN}
 #!/bin/sh
 [ "$*" != 'compose version' ] || exec echo 'Docker Compose version v5'

@@ -2,9 +2,13 @@
 import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
 import { packRuntime } from '../../packages/deploy/src/shipped/build.ts';
-import { type Architecture, folderOf, SHIPPED } from '../../packages/deploy/src/shipped/pins.ts';
+import {
+  type Architecture,
+  getProgramFolder,
+  SHIPPED_PROGRAMS,
+} from '../../packages/deploy/src/shipped/pins.ts';
 import { tempDir } from '../support/temp.ts';
 import { unpackContainerTools } from './container-tools.ts';
 import { checkout } from './operator.ts';
@@ -12,7 +16,7 @@ import { checkout } from './operator.ts';
 export const IMAGES = { colonnade: 'localhost/colonnade:test', servers: 'localhost/servers:test' };
 
 const TRUSTED_CAS = '/etc/ssl/certs/ca-certificates.crt';
-const PINS = SHIPPED.map((name) => ({ name, arch: process.arch as Architecture }));
+const PINS = SHIPPED_PROGRAMS.map((name) => ({ name, arch: process.arch as Architecture }));
 
 /**
  * Podman keeps locks and caches in fixed places, so those are hidden. Build steps run in a chroot, which needs neither
@@ -86,11 +90,16 @@ async function readPackageSources() {
 }
 
 /** Builds the Dockerfile's base images and the servers' image once, and returns their folder in the tools cache. */
-export async function buildBases(): Promise<string> {
+export async function buildBaseImages(): Promise<string> {
   const sources = await readPackageSources();
-  const inputs = [BUILD_BASES_SCRIPT, sources, PINS.map(folderOf), await readFile(TRUSTED_CAS, 'utf8')];
+  const inputs = [
+    BUILD_BASES_SCRIPT,
+    sources,
+    PINS.map(getProgramFolder),
+    await readFile(TRUSTED_CAS, 'utf8'),
+  ];
   const key = hash('sha256', JSON.stringify(inputs)).slice(0, 16);
-  const dir = path.join(toolsCache(process.env), `base-images-${key}-${process.arch}`);
+  const dir = path.join(getToolsCacheDir(process.env), `base-images-${key}-${process.arch}`);
   await installOnce(dir, async (partialDir) => {
     console.error('colonnade: building the base images ...');
     await using workDir = await tempDir('bases');
@@ -105,7 +114,7 @@ export async function buildBases(): Promise<string> {
  * @returns the archives of `IMAGES`, for `docker load`
  */
 export async function buildImages(dir: string): Promise<string[]> {
-  const bases = await buildBases();
+  const bases = await buildBaseImages();
   console.error('colonnade: building the Dockerfile ...');
   await using workDir = await tempDir('build');
   await runWithPodman(BUILD_COLONNADE_SCRIPT, workDir.path, { BASES: bases, CHECKOUT: checkout, OUT: dir });

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { installDebian, installOnce, toolsCache } from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installDebianPackages, installOnce } from '@colonnade/embedded/servers';
 
 const PACKAGES = ['debootstrap', 'podman', 'conmon', 'runc', 'docker.io', 'containerd', 'tini'];
 
@@ -18,10 +18,10 @@ export function skipWithoutContainerTools(): false | string {
  * @returns the folder, with the packages' files in `root` and a wrapper for Podman in `bin`
  */
 export async function unpackContainerTools(): Promise<string> {
-  const dir = path.join(toolsCache(process.env), `container-tools-debian-${process.arch}`);
+  const dir = path.join(getToolsCacheDir(process.env), `container-tools-debian-${process.arch}`);
   await installOnce(dir, async (partialDir) => {
     console.error(`colonnade: ${PACKAGES.join(', ')} from Debian ...`);
-    await installDebian('podman', PACKAGES, partialDir, process.env);
+    await installDebianPackages('podman', PACKAGES, partialDir, process.env);
   });
   return dir;
 }

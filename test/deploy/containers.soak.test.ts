@@ -1,10 +1,10 @@
 // Builds the Dockerfile, and installs the image with Docker Compose on one host. Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { CONTROLLERS, giveComposeVersion, startEngine } from './container-engine.ts';
-import { buildBases, buildImages, IMAGES } from './container-images.ts';
+import { CGROUP_CONTROLLERS, startDockerEngine, stubComposeVersion } from './container-engine.ts';
+import { buildBaseImages, buildImages, IMAGES } from './container-images.ts';
 import { skipWithoutContainerTools } from './container-tools.ts';
-import type { Host } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import { compileInSalt } from './operator.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 
@@ -12,11 +12,11 @@ const skip = skipWithoutContainerTools() || (await skipWithoutSite());
 
 describe('containers on a host', { skip, timeout: 2_400_000 }, () => {
   let site: Site;
-  let host: Host;
+  let host: SimulatedHost;
 
   before(async () => {
-    await buildBases();
-    site = await startSite(3, [], CONTROLLERS);
+    await buildBaseImages();
+    site = await startSite(3, [], CGROUP_CONTROLLERS);
     [, host] = site.hosts.all;
     await site.describeAs({
       hosts: [host.address],
@@ -29,7 +29,7 @@ describe('containers on a host', { skip, timeout: 2_400_000 }, () => {
   after(() => site?.[Symbol.asyncDispose]());
 
   test('the Dockerfile builds an image that runs the CLI', async () => {
-    await startEngine(site, host, await buildImages(site.operator.at('')));
+    await startDockerEngine(site, host, await buildImages(site.operator.at('')));
     assert.match(await host.sh(`docker run --rm --read-only --network none ${IMAGES.colonnade}`), /pillar/u);
   });
 
@@ -38,7 +38,7 @@ describe('containers on a host', { skip, timeout: 2_400_000 }, () => {
       'colonnade deploy apply',
       /version is unknown \("Docker Compose version dev"\)/u,
     );
-    await giveComposeVersion(host);
+    await stubComposeVersion(host);
   });
 
   test('one command installs it, and Salt gets a merged pillar with a secret', async () => {

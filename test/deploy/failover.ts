@@ -5,9 +5,9 @@ import { readFile } from 'node:fs/promises';
 import https from 'node:https';
 import { json } from 'node:stream/consumers';
 import { waitFor } from '../support/wait-for.ts';
-import type { Host } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import { compileInSalt } from './operator.ts';
-import { HOOK_LOG, PATIENTLY, type Site } from './site.ts';
+import { HOOK_LOG, LONG_WAIT, type Site } from './site.ts';
 
 /** One hook vetoes the deletion of the minion `kept`, and another refuses policies that contain "refused". */
 export const VETO_HOOKS = `mkdir hooks.d/node-pre-deletion hooks.d/policy-generation-node-ready
@@ -19,16 +19,16 @@ type Page<Item> = { items: Item[]; next_cursor: string | null };
 type Minions = { minion_id: string }[];
 type Generation = { id: string; refresh?: string; updated: Minions; failed: Minions };
 
-export function findLeader(runners: readonly Host[]): Promise<Host> {
-  const pickIfLeader = async (host: Host) => {
+export function findLeader(runners: readonly SimulatedHost[]): Promise<SimulatedHost> {
+  const pickIfLeader = async (host: SimulatedHost) => {
     const metrics = await (await fetch(`http://${host.address}:8086/metrics`)).text();
     return /^colonnade_hook_runner_leads\S* 1$/mu.test(metrics) ? host : [];
   };
-  return waitFor('a leader', async () => (await Promise.all(runners.map(pickIfLeader))).flat()[0], PATIENTLY);
+  return waitFor('a leader', async () => (await Promise.all(runners.map(pickIfLeader))).flat()[0], LONG_WAIT);
 }
 
 /** Returns a function that reads from one host's API, which is cheaper than running the CLI. */
-async function createApiReader({ operator }: Site, host: Host) {
+async function createApiReader({ operator }: Site, host: SimulatedHost) {
   const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const headers = { authorization: `Bearer ${token.trim()}` };
@@ -44,7 +44,7 @@ async function createApiReader({ operator }: Site, host: Host) {
         assert.equal(response.statusCode, 200, JSON.stringify(body));
         return body as Body;
       },
-      PATIENTLY,
+      LONG_WAIT,
     );
 }
 
@@ -52,7 +52,7 @@ async function createApiReader({ operator }: Site, host: Host) {
  * Starts an audit search.
  * @returns a function that finishes the search and asserts that it has no gaps or duplicates
  */
-export async function beginAuditSearch(site: Site, survivor: Host) {
+export async function beginAuditSearch(site: Site, survivor: SimulatedHost) {
   const get = await createApiReader(site, survivor);
   const fetchPage = (cursor: string | null) =>
     get<Page<{ audit_id: string }>>(
@@ -81,7 +81,7 @@ export async function beginAuditSearch(site: Site, survivor: Host) {
  * Gives a served minion one pillar that is accepted, then one that is rejected.
  * @returns a function that checks the standby after the host is lost
  */
-export async function prepareTakeover(site: Site, standby: Host) {
+export async function prepareTakeover(site: Site, standby: SimulatedHost) {
   const { operator } = site;
   const get = await createApiReader(site, standby);
   const formatMinionFlags = (minion: string) => `--master salt-north --minion ${minion}`;
@@ -98,14 +98,14 @@ export async function prepareTakeover(site: Site, standby: Host) {
     description: string,
     predicate: (generation: Generation) => boolean,
     after?: string,
-  ) => waitFor(description, async () => (await listGenerationsAfter(after)).find(predicate), PATIENTLY);
+  ) => waitFor(description, async () => (await listGenerationsAfter(after)).find(predicate), LONG_WAIT);
   const fetchServedMotd = async () => (await compileInSalt(operator, 'salt-north', 'served')).motd;
 
   await operator.run(`colonnade deploy master salt-north; colonnade master set salt-north --serve generation
 colonnade minion set salt-east kept
 for minion in changed doomed served; do colonnade minion set salt-north $minion; done
 colonnade pillar create motd ${formatMinionFlags('served')} --value accepted`);
-  await waitFor('the accepted pillar', async () => (await fetchServedMotd()) === 'accepted', PATIENTLY);
+  await waitFor('the accepted pillar', async () => (await fetchServedMotd()) === 'accepted', LONG_WAIT);
   await operator.run(`colonnade pillar set motd ${formatMinionFlags('served')} --value refused`);
   const refusedGeneration = await waitForGeneration('the refusal', ({ failed }) =>
     hasMinion(failed, 'served'),
@@ -131,9 +131,9 @@ colonnade pillar create motd ${formatMinionFlags('served')} --value accepted`);
         leaderElected,
         changed,
         leaderElected.then(async () =>
-          assert.equal(await waitFor('a served pillar', fetchServedMotd, PATIENTLY), 'accepted'),
+          assert.equal(await waitFor('a served pillar', fetchServedMotd, LONG_WAIT), 'accepted'),
         ),
-        canStart.then(() => waitFor('a hook on the standby', () => standby.sh(`cat ${HOOK_LOG}`), PATIENTLY)),
+        canStart.then(() => waitFor('a hook on the standby', () => standby.sh(`cat ${HOOK_LOG}`), LONG_WAIT)),
         canStart.then(() => waitForGeneration('the refresh', isRefresh, refusedGeneration.id)),
       ].map(measureResumeMs),
     );

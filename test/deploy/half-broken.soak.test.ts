@@ -5,9 +5,9 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
 import { findLeader } from './failover.ts';
-import type { Host, Hosts } from './hosts.ts';
-import { PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
-import { countHookRuns, installForTraffic, underTraffic } from './traffic.ts';
+import type { SimulatedHost, SimulatedHosts } from './hosts.ts';
+import { LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';
+import { countHookRuns, installForTraffic, runWithTraffic } from './traffic.ts';
 
 const DISK = '/var/lib/colonnade';
 
@@ -25,7 +25,7 @@ const FREE_DISK = `systemctl stop filler; rm ${DISK}/filler; mount -o remount,si
 
 describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_000 }, () => {
   let site: Site;
-  let [a, b, c] = [] as unknown as Hosts['all'];
+  let [a, b, c] = [] as unknown as SimulatedHosts['all'];
 
   before(async () => {
     site = await startSite();
@@ -36,7 +36,7 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
   });
   after(() => site?.[Symbol.asyncDispose]());
 
-  async function findHost(description: string, pattern: RegExp): Promise<Host> {
+  async function findHost(description: string, pattern: RegExp): Promise<SimulatedHost> {
     const [, address] = pattern.exec(await site.untilRuns('colonnade doctor')) ?? [];
     const host = site.hosts.all.find((candidate) => candidate.address === address);
     assert.ok(host, description);
@@ -44,7 +44,7 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
   }
 
   test('a fast clock fails neither Salt nor writes for long', async (t) => {
-    await underTraffic(site, t, async (waitUntilSteady) => {
+    await runWithTraffic(site, t, async (waitUntilSteady) => {
       try {
         await c.sh('echo 360000 >/skew');
         await waitUntilSteady();
@@ -59,10 +59,10 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
 
   test('a standby runs the hooks while the leader’s disk is full, and apply repairs NATS afterward', async (t) => {
     assert.equal(await findLeader([a, b]), a);
-    await underTraffic(site, t, async (waitUntilSteady) => {
+    await runWithTraffic(site, t, async (waitUntilSteady) => {
       try {
         await a.sh(FILL_DISK);
-        await waitFor('a hook on the standby', async () => (await countHookRuns(b)) > 0, PATIENTLY);
+        await waitFor('a hook on the standby', async () => (await countHookRuns(b)) > 0, LONG_WAIT);
         await waitUntilSteady();
         await site.operator.refused('colonnade deploy apply', /does not work, and the disk of \S+ is full/u);
       } finally {
@@ -77,10 +77,10 @@ describe('a half-broken host', { skip: await skipWithoutSite(), timeout: 2_700_0
   test('the third host does the work while the two primaries’ hosts cannot reach each other', async (t) => {
     const redis = await findHost('Redis', /^ok +redis on (\S+) +primary/mu);
     const mongodb = await findHost('MongoDB', /^ok +mongodb on (\S+) +primary/mu);
-    const other = mongodb !== redis ? mongodb : ([a, b].find((host) => host !== redis) as Host);
+    const other = mongodb !== redis ? mongodb : ([a, b].find((host) => host !== redis) as SimulatedHost);
     t.diagnostic(`the primaries are on ${mongodb === redis ? 'the same host' : 'different hosts'}`);
     const pair = site.hosts.all.filter((host) => host === redis || host === other);
-    await underTraffic(site, t, async (waitUntilSteady) => {
+    await runWithTraffic(site, t, async (waitUntilSteady) => {
       try {
         await Promise.all(pair.map((host) => host.setIsolated(true)));
         await waitUntilSteady();

@@ -4,16 +4,16 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { type Child, startChild } from '@colonnade/embedded/servers';
 import { startNetwork } from '../support/kube-nodes/network.ts';
-import { inOwnCgroup, removeCgroup } from '../support/kube-nodes/nodes.ts';
+import { buildEnterCgroupScript, buildRemoveCgroupScript } from '../support/kube-nodes/nodes.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { lendPrograms } from './programs.ts';
+import { prepareProgramMounts } from './programs.ts';
 
 const run = promisify(execFile);
 const NAMESPACES = ['--uts', '--mount', '--ipc', '--cgroup', '--pid', '--fork', '--kill-child'];
 const HOST_INIT = path.join(import.meta.dirname, '../support/host-init.sh');
 
-export type Host = {
+export type SimulatedHost = {
   address: string;
   /** Runs a command over SSH, and returns its output. */
   sh(command: string): Promise<string>;
@@ -28,8 +28,8 @@ export type Host = {
   destroy(): Promise<void>;
 };
 
-export type Hosts = AsyncDisposable & {
-  all: readonly [Host, Host, Host, ...Host[]];
+export type SimulatedHosts = AsyncDisposable & {
+  all: readonly [SimulatedHost, SimulatedHost, SimulatedHost, ...SimulatedHost[]];
   /** The ssh options for connecting to the hosts. */
   ssh: readonly string[];
   /** This machine's address on the hosts' network. */
@@ -37,7 +37,7 @@ export type Hosts = AsyncDisposable & {
 };
 
 /** Waits for every host, even if one fails. */
-async function runOnAllHosts(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<void> {
+async function runOnAllHosts(hosts: readonly SimulatedHost[], step: 'boot' | 'destroy'): Promise<void> {
   const steps = hosts.map((host) => host[step]());
   await Promise.allSettled(steps);
   await Promise.all(steps);
@@ -53,19 +53,18 @@ export async function startHosts(
   count = 3,
   withheld: readonly string[] = [],
   controllers: readonly string[] = [],
-): Promise<Hosts> {
+): Promise<SimulatedHosts> {
   await using setup = new AsyncDisposableStack();
   const dir = setup.use(await tempDir('hosts')).path;
   const network = setup.use(await startNetwork(count));
   const [key, programs] = [path.join(dir, 'key'), path.join(dir, 'programs')];
-  const mounts = Object.entries(await lendPrograms(programs, withheld)).flatMap(([mountPoint, folder]) => [
-    folder,
-    mountPoint,
-  ]);
+  const mounts = Object.entries(await prepareProgramMounts(programs, withheld)).flatMap(
+    ([mountPoint, folder]) => [folder, mountPoint],
+  );
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   await writeFile(`${key}.known`, `* ${await readFile(`${key}.pub`, 'utf8')}`);
   const ssh = ['-F', 'none', '-i', key, '-o', 'IdentityAgent=none', '-o', `UserKnownHostsFile=${key}.known`];
-  const create = (number: number): Host => {
+  const create = (number: number): SimulatedHost => {
     const [address, name, root] = [
       network.address(number),
       network.namespace(number),
@@ -81,7 +80,7 @@ export async function startHosts(
       const script = [HOST_INIT, root, programs, key, ...mounts];
       const args = [
         '-c',
-        inOwnCgroup(controllers),
+        buildEnterCgroupScript(controllers),
         name,
         'ip',
         'netns',
@@ -107,7 +106,7 @@ export async function startHosts(
         async () => (await run('ip', ['netns', 'pids', name])).stdout === '',
         { limitMs: 120_000, everyMs: 250 },
       );
-      await run('sh', ['-c', removeCgroup(controllers), name]);
+      await run('sh', ['-c', buildRemoveCgroupScript(controllers), name]);
       await rm(root, { recursive: true, force: true, maxRetries: 5 });
     };
     const setIsolated = (isIsolated: boolean) => network.setIsolated(number, isIsolated);

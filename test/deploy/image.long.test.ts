@@ -3,12 +3,17 @@ import { spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { startChild } from '@colonnade/embedded/servers';
 import { installFromConda } from '../support/conda.ts';
-import { buildImage, type Container, type Image, skipWithoutImage } from '../support/image.ts';
+import {
+  buildImage,
+  type ContainerImage,
+  type ContainerOptions,
+  skipWithoutImage,
+} from '../support/image.ts';
 import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { createOperator } from './operator.ts';
-import { lendPrograms, skipWithoutProxy } from './programs.ts';
+import { prepareProgramMounts, skipWithoutProxy } from './programs.ts';
 
 type Service = {
   image: string;
@@ -20,14 +25,14 @@ type Service = {
 const skip = skipWithoutImage() || skipWithoutNodes() || skipWithoutProxy() || (await skipWithoutMongod());
 
 describe('the image', { skip }, () => {
-  let image: Image;
+  let image: ContainerImage;
   before(async () => {
     image = await buildImage();
   });
   after(() => image[Symbol.asyncDispose]());
 
   test('is read-only, does not run as root, and includes the CLI and tls-rotator', () => {
-    const run = (container?: Container) => {
+    const run = (container?: ContainerOptions) => {
       const { command, args } = image.container(container);
       return spawnSync(command, args, { encoding: 'utf8' });
     };
@@ -57,7 +62,7 @@ describe('the image', { skip }, () => {
       JSON.parse(await operator.run(`${compose} config --format json`)).services,
     );
     // The test servers stand in for third-party images.
-    const servers = { ...(await lendPrograms(operator.at('bin'))), '/opt/bin': operator.at('bin') };
+    const servers = { ...(await prepareProgramMounts(operator.at('bin'))), '/opt/bin': operator.at('bin') };
     const start = async ([name, { user, entrypoint, volumes }]: [string, Service], extraMounts = {}) => {
       const mounts = Object.fromEntries(
         volumes.map(({ source, target }) => [target, operator.at(`out/${host}${source}`)]),

@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { PROVIDER_CLAIMS, startOidcProvider } from '../support/oidc-provider.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
+import { LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';
 
 const APPLY = 'colonnade deploy apply';
 
@@ -37,7 +37,7 @@ describe('the sign-in issuer', { skip: await skipWithoutSite(), timeout: 1_200_0
         assert.match((await site.operator.attempt(line)).stdout, pattern);
         return true;
       },
-      PATIENTLY,
+      LONG_WAIT,
     );
 
   before(async () => {

@@ -7,7 +7,7 @@ import { installFromConda } from '../support/conda.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { startKube } from '../support/kube.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
-import { makeRecoveryKey } from '../support/protectors.ts';
+import { createRecoveryKey } from '../support/protectors.ts';
 import { checkout, createOperator } from './operator.ts';
 
 type Manifest = {
@@ -62,7 +62,7 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
   const findKeyCopies = () => operator.run('grep -rlFf key out secrets | sort');
   assert.equal(await findKeyCopies(), 'out/secrets.yaml\nsecrets/root-key\n');
   await operator.refused('colonnade deploy files out --delete-plain-key', /needs "root_key"/u);
-  const recovery = [await makeRecoveryKey(operator.at('recovery'))];
+  const recovery = [await createRecoveryKey(operator.at('recovery'))];
   const root_key = { recovery, wrap: 'age -r "$(age-keygen -y recovery)"', unwrap: 'never run' };
   const instances = { 'hook-runner': 2, 'pillar-merger': 20, events: 2 };
   const endpoint = { address: '198.51.100.1', allow: ['192.0.2.0/24'] };

@@ -3,21 +3,21 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
-import type { Hosts } from './hosts.ts';
+import type { SimulatedHosts } from './hosts.ts';
 import { type OutsideMongodb, startOutsideMongodb } from './outside-mongodb.ts';
-import { type Contents, HOOK_LOG, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
-import { giveRuntimeArchive } from './stock.ts';
+import { HOOK_LOG, LONG_WAIT, type Site, type SiteContents, skipWithoutSite, startSite } from './site.ts';
+import { stageRuntimeArchive } from './stock.ts';
 
 describe('an installation on one host', { skip: await skipWithoutSite(), timeout: 2_400_000 }, () => {
   let site: Site;
-  let [a, b] = [] as unknown as Hosts['all'];
-  let backedUp: Contents;
+  let [a, b] = [] as unknown as SimulatedHosts['all'];
+  let backedUp: SiteContents;
   let outside: OutsideMongodb;
 
   before(async () => {
     site = await startSite(3, ['node', 'nats-server']);
     [a, b] = site.hosts.all;
-    await giveRuntimeArchive(site.operator);
+    await stageRuntimeArchive(site.operator);
     outside = await startOutsideMongodb(site.hosts.gateway);
   });
   after(() => outside?.[Symbol.asyncDispose]());
@@ -29,7 +29,7 @@ describe('an installation on one host', { skip: await skipWithoutSite(), timeout
     await site.operator.run('colonnade deploy master salt-east');
     await site.operator.run('printf first | colonnade pillar create password --root --secret');
     await site.untilSaltGets('first');
-    await waitFor('its hook', () => b.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    await waitFor('its hook', () => b.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
     backedUp = await site.readContents(b);
     await site.operator.run('colonnade backup create one');
   });

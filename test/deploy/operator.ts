@@ -4,7 +4,7 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findNatsServer } from '@colonnade/embedded/servers';
 import { parse, stringify } from 'yaml';
-import { bundledCli } from '../../packages/cli/test/support.ts';
+import { createBundledCli } from '../../packages/cli/test/support.ts';
 import { writeManifest } from '../../packages/deploy/src/backup/manifest.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
 
@@ -18,7 +18,7 @@ export type Operator = Awaited<ReturnType<typeof createOperator>>;
  */
 export async function createOperator(commandPrefix: readonly string[] = []) {
   const nats = path.dirname((await findNatsServer({ report: () => {} })).path);
-  const cli = await bundledCli({ PATH: `${process.env.PATH}:${nats}` });
+  const cli = await createBundledCli({ PATH: `${process.env.PATH}:${nats}` });
   const resolvePath = (name: string) => path.join(cli.dir, name);
   const prelude = `colonnade() { "${process.execPath}" "${resolvePath('colonnade.cjs')}" "$@"; }; [ ! -e cli.env ] || . ./cli.env`;
   const attempt = (line: string) =>
@@ -53,7 +53,7 @@ export async function createOperator(commandPrefix: readonly string[] = []) {
 }
 
 /** Recomputes the checksums of a modified backup, as if it had been written that way. */
-export async function signAgain({ at }: Operator, backup: string): Promise<void> {
+export async function recomputeBackupChecksums({ at }: Operator, backup: string): Promise<void> {
   const file = at(`${backup}/backup.json`);
   const { files: _, ...metadata } = JSON.parse(await readFile(file, 'utf8'));
   await rm(file);
@@ -66,11 +66,11 @@ export async function compileInSalt(
   master: string,
   minion: string,
 ): Promise<Record<string, unknown>> {
-  return await compilePillar(operator.at(master), await masterConfigOf(operator, master), minion);
+  return await compilePillar(operator.at(master), await readMasterConfig(operator, master), minion);
 }
 
 /** Builds Salt's configuration from the files that `colonnade deploy master` wrote. */
-export async function masterConfigOf({ at }: Operator, master: string): Promise<object> {
+export async function readMasterConfig({ at }: Operator, master: string): Promise<object> {
   const files = at(`secrets/masters/${master}`);
   const config = parse(
     (await readFile(path.join(files, 'colonnade.conf'), 'utf8')).replaceAll('/etc/salt/colonnade', files),

@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startChild } from '@colonnade/embedded/servers';
 import { MongoClient } from 'mongodb';
-import { makeAuthority } from '../support/certificates.ts';
+import { createTestAuthority } from '../support/certificates.ts';
 import { findMongod } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -19,7 +19,7 @@ export async function startOutsideMongodb(address: string) {
   await using setup = new AsyncDisposableStack();
   const dir = setup.use(await tempDir('outside-mongodb')).path;
   const resolvePath = (name: string) => path.join(dir, name);
-  const ca = await makeAuthority(dir, 'company');
+  const ca = await createTestAuthority(dir, 'company');
   const { certFile, keyFile } = await ca.issue('db', [`IP:${address}`]);
   await writeFile(resolvePath('server.pem'), [await readFile(certFile), await readFile(keyFile)]);
   await writeFile(resolvePath('member.key'), MEMBER_KEY, { mode: 0o600 });

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import type { OidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { freePort } from '../support/free-port.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Operator } from './operator.ts';
 
 /** The value for `sign_in.people`. Each group is named after its role. */
-export const peopleOf = ({ url }: OidcIssuer) => ({
+export const buildPeopleConfig = ({ url }: OidcIssuer) => ({
   issuer: url,
   client_id: 'colonnade',
   roles: ['admin', 'viewer'].map((role) => ({ group: role, role })),
@@ -32,7 +32,7 @@ export async function signInAs(
     const code = await issuer.sign({ sub: 'ann', groups: [role], nonce, jti: randomUUID() });
     await (await fetch(`${redirect_uri}?state=${state}&code=${code}`)).text();
   };
-  const login = operator.run(`BROWSER=./browser colonnade login --port ${await freePort()}`);
+  const login = operator.run(`BROWSER=./browser colonnade login --port ${await findFreePort()}`);
   const [output] = await Promise.all([login, browse()]);
   assert.match(output, /^Signed in as ann/u);
 }

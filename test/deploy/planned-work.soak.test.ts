@@ -7,9 +7,9 @@ import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
 import { openInstallation } from '../../packages/deploy/src/installation.ts';
 import { listAllStreams } from '../../packages/deploy/src/servers/nats.ts';
-import { SECOND_RELEASE } from './second-release.ts';
+import { BUILD_SECOND_RELEASE } from './second-release.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
-import { installForTraffic, underTraffic } from './traffic.ts';
+import { installForTraffic, runWithTraffic } from './traffic.ts';
 
 /** A busy machine can make a request miss Salt's budget at any time. An election would fail more than this. */
 const STRAY_FAILURES = 2;
@@ -53,7 +53,7 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
       /nats +reload: its certificate changed/u,
     );
     let output = '';
-    const failed = await underTraffic(site, t, async () => {
+    const failed = await runWithTraffic(site, t, async () => {
       output = await apply();
     });
     for (const part of ['nats', 'redis', 'mongodb'])
@@ -80,11 +80,11 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
 
   test('an upgrade that restarts every server replaces one process at a time', async (t) => {
     const { operator, hosts } = site;
-    await operator.run(SECOND_RELEASE);
+    await operator.run(BUILD_SECOND_RELEASE);
     await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, release: 'second.tar.gz' });
     await Promise.all(hosts.all.map((host) => host.sh(markOutdated('nats', 'redis', 'mongodb', 'sentinel'))));
     let output = '';
-    const failed = await underTraffic(site, t, async () => {
+    const failed = await runWithTraffic(site, t, async () => {
       const startMs = Date.now();
       const stamp = 'while read -r line; do echo "$(date +%s) $line"; done';
       const lines = await operator.run(`{ colonnade deploy apply 2>&1 || echo failed; } | ${stamp}`);
@@ -110,7 +110,7 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
       await site.untilRuns('colonnade doctor');
     };
     let elected: unknown;
-    const failed = await underTraffic(
+    const failed = await runWithTraffic(
       site,
       t,
       async () => {

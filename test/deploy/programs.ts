@@ -13,7 +13,7 @@ export function skipWithoutProxy(): false | string {
  * @param withheld the programs to leave out
  * @returns a map from each mount point to the local folder to mount there
  */
-export async function lendPrograms(
+export async function prepareProgramMounts(
   dir: string,
   withheld: readonly string[] = [],
 ): Promise<Record<string, string>> {

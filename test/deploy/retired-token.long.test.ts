@@ -10,29 +10,29 @@ import { createServer } from 'node:tls';
 import {
   AUDIT_STREAM,
   type AuditEvent,
-  apiTokenId,
   BOOTSTRAP_SUB,
   decodeAuditMessage,
   kmsDeleteReader,
+  parseApiTokenId,
   startCall,
 } from '@colonnade/contracts';
 import { createApiClient, startService } from '@colonnade/embedded';
 import { parseAllDocuments } from 'yaml';
-import { certificate } from '../../packages/deploy/src/certificates.ts';
+import { ensureCertificate } from '../../packages/deploy/src/certificates.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
-import { examineIssuers } from '../../packages/deploy/src/issuers.ts';
-import { asDoctor } from '../../packages/deploy/src/key-sign-ins.ts';
-import { programOf } from '../../packages/service-kit/src/programs.ts';
-import { granter } from '../../services/pillar-api/src/auth/authenticate.ts';
+import { checkIssuers } from '../../packages/deploy/src/issuers.ts';
+import { signInAsDoctor } from '../../packages/deploy/src/key-sign-ins.ts';
+import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
+import { createGrantSigner } from '../../services/pillar-api/src/auth/authenticate.ts';
 import { type OidcIssuer, startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { plain, readStream, sendPlain } from '../../services/pillar-api/test/support.ts';
-import { freePort } from '../support/free-port.ts';
+import { readStream, sendPlain, toPlainBody } from '../../services/pillar-api/test/support.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
-import { makeRecoveryKey, shIn } from '../support/protectors.ts';
+import { createRecoveryKey, runShellIn } from '../support/protectors.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { createOperator, type Operator } from './operator.ts';
-import { peopleOf, signInAs } from './people.ts';
+import { buildPeopleConfig, signInAs } from './people.ts';
 
 const CIPHER = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
 const FILES = 'colonnade deploy files out';
@@ -50,7 +50,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       image: 'colonnade',
       url,
       root_key: { recovery: [recovery], wrap: CIPHER, unwrap },
-      sign_in: { people: peopleOf(issuer), ...sign_in },
+      sign_in: { people: buildPeopleConfig(issuer), ...sign_in },
     });
   const openSite = () =>
     openInstallation(operator.at('colonnade.yaml'), {
@@ -83,7 +83,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       await writeFile(`${dir}/${key.slice(2)}`, text, { mode: 0o600 });
     const lines = String(files['0.start']).replaceAll(`/etc/colonnade/${name}`, dir).split('\n');
     const exports = lines.filter((line) => /^export (?!NATS_|STORE_|KMS_STATE|\w+_HOST)/u.test(line));
-    const variables = (await shIn(dir, `${exports.join('\n')}\nenv`)).matchAll(
+    const variables = (await runShellIn(dir, `${exports.join('\n')}\nenv`)).matchAll(
       /^((?:KMS|SIGN_IN|BOOTSTRAP)_\w+)=(.*)/gmu,
     );
     const serviceEnv =
@@ -114,7 +114,11 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
 
   /** Calls crypto-kms directly, as a compromised pillar-api would. */
   async function callKmsWithBootstrap(): Promise<unknown> {
-    const grant = granter({ token: bootstrap, tokenId: String(apiTokenId(bootstrap)), sub: BOOTSTRAP_SUB });
+    const grant = createGrantSigner({
+      token: bootstrap,
+      tokenId: String(parseApiTokenId(bootstrap)),
+      sub: BOOTSTRAP_SUB,
+    });
     const message = await grant(kmsDeleteReader, { token_id: 'unknown0' });
     return await (await bus.as('pillar-api')).request(kmsDeleteReader, message, startCall(15_000));
   }
@@ -136,14 +140,14 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     issuer = resources.use(await startOidcIssuer('colonnade'));
     bus = resources.use(await startRealBus());
     resources.defer(() => running.disposeAsync());
-    const [port, apiPort] = [await freePort(), await freePort()];
+    const [port, apiPort] = [await findFreePort(), await findFreePort()];
     [url, apiUrl] = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${apiPort}`];
-    recovery = await makeRecoveryKey(operator.at('recovery'));
+    recovery = await createRecoveryKey(operator.at('recovery'));
     await writeConfigWithSignIn({});
     await operator.run(`mkdir -m 700 data; ${FILES} --recovery-key recovery`);
     const { secrets } = openSite();
     bootstrap = secrets.adminToken();
-    const { 'tls.crt': cert, 'tls.key': key } = certificate(secrets, 'ingress', ['127.0.0.1']);
+    const { 'tls.crt': cert, 'tls.key': key } = ensureCertificate(secrets, 'ingress', ['127.0.0.1']);
     const ingress = createServer({ cert, key }, (client) =>
       pipeline(client, connect(apiPort, '127.0.0.1'), client, () => {}),
     );
@@ -192,8 +196,8 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     const { id } = JSON.parse(await operator.run('colonnade token create token/last --role admin --json'));
     await operator.run(`colonnade token delete ${id} --yes; colonnade logout`);
     await operator.refused('colonnade deploy master salt-west', /colonnade login/u);
-    const doctor = createApiClient(apiUrl, String((await asDoctor(openSite(), apiUrl)).apiToken));
-    assert.deepEqual(plain(await doctor.send('GET', '/whoami')).roles, ['auditor']);
+    const doctor = createApiClient(apiUrl, String((await signInAsDoctor(openSite(), apiUrl)).apiToken));
+    assert.deepEqual(toPlainBody(await doctor.send('GET', '/whoami')).roles, ['auditor']);
   });
 
   test('stays retired after a start with the old files or a restore of the old data', async () => {
@@ -208,9 +212,9 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
   test('only the root key can sign in while the issuer is down', async () => {
     await issuer.stop();
     const site = openSite();
-    const doctor = asDoctor(site, apiUrl);
+    const doctor = signInAsDoctor(site, apiUrl);
     const isReported = async () =>
-      (await examineIssuers(site, apiUrl, doctor)).some(
+      (await checkIssuers(site, apiUrl, doctor)).some(
         ({ ok, detail }) => !ok && detail.includes('ECONNREFUSED'),
       );
     await waitFor('doctor to name the cause', isReported, { limitMs: 90_000, everyMs: 500 });
@@ -226,16 +230,16 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     );
 
     const provision = (key: string, args: string) =>
-      operator.run(`${key} | "${process.execPath}" "${programOf('provision')}" ${args}`);
+      operator.run(`${key} | "${process.execPath}" "${getProgramPath('provision')}" ${args}`);
     const rootKey = 'age -d -i recovery secrets/root-key.age';
     assert.equal(await provision(rootKey, 'root-public-key'), await operator.run('cat secrets/root-key.pub'));
     const signIn = (token: string) =>
       sendPlain(createApiClient(apiUrl, ''), 'POST', '/sign-in', { ci: 'root-key', token: token.trim() });
     assert.equal((await signIn(await provision('openssl rand 32', `root-key-proof ${url}`))).status, 401);
     const proof = await provision(rootKey, `root-key-proof ${url}`);
-    const admin = createApiClient(apiUrl, String(plain(await signIn(proof)).token));
+    const admin = createApiClient(apiUrl, String(toPlainBody(await signIn(proof)).token));
     await admin.call('DELETE', '/sign-in');
-    assert.match(String(plain(await signIn(proof)).detail), /used already/u);
+    assert.match(String(toPlainBody(await signIn(proof)).detail), /used already/u);
   });
 
   test('once the setting is removed, only --renew creates a bootstrap token, which is new and audited', async () => {
@@ -243,7 +247,10 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     await operator.refused(FILES, /the bootstrap token is retired/u);
     await restartWith('out', `${FILES} --renew admin-token`);
     const renewed = openSite().secrets.adminToken();
-    await waitForAuditRecord('the new token', ({ objectRef }) => objectRef?.name === apiTokenId(renewed));
+    await waitForAuditRecord(
+      'the new token',
+      ({ objectRef }) => objectRef?.name === parseApiTokenId(renewed),
+    );
     await waitFor('the new token', async () => (await fetchWhoamiStatus(renewed)) === 200, { everyMs: 1000 });
     await assertTokenRetired();
   });

@@ -7,11 +7,11 @@ import { parse } from 'yaml';
 import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
 import { waitFor } from '../support/wait-for.ts';
-import type { Hosts } from './hosts.ts';
+import type { SimulatedHosts } from './hosts.ts';
 import type { Operator } from './operator.ts';
-import { peopleOf, signInAs } from './people.ts';
-import { assertNoCopy, giveTpm, protectWithTpm } from './root-key.ts';
-import { auditOf, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
+import { buildPeopleConfig, signInAs } from './people.ts';
+import { assertNoKeyCopy, installTpm, protectWithTpm } from './root-key.ts';
+import { LONG_WAIT, readAuditLog, type Site, skipWithoutSite, startSite } from './site.ts';
 
 const skip = (await skipWithoutSite()) || skipWithoutPrograms('age', 'swtpm');
 const APPLY = 'colonnade deploy apply --recovery-key recovery --yes';
@@ -32,12 +32,12 @@ exit $code`;
 describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b] = [] as unknown as Hosts['all'];
+  let [a, b] = [] as unknown as SimulatedHosts['all'];
   const readCurrentKey = async () => (await operator.run('age -d -i recovery secrets/root-key.age')).trim();
   const assertReveals = async () =>
     assert.match(await site.untilRuns('colonnade pillar reveal password --root'), /first/u);
   const waitForOutput = (command: string, line: RegExp) =>
-    waitFor(String(line), async () => line.test((await operator.attempt(command)).stdout), PATIENTLY);
+    waitFor(String(line), async () => line.test((await operator.attempt(command)).stdout), LONG_WAIT);
 
   before(async () => {
     site = await startSite();
@@ -61,7 +61,7 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
 printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $file`);
     await waitForOutput('colonnade doctor', /^WARN +root key on .* bound to PCR 7, .*--recovery-key/mu);
     assert.doesNotMatch((await operator.attempt('colonnade health')).stdout, /root key/u);
-    await giveTpm(a);
+    await installTpm(a);
     // End the check's 15-minute sleep.
     await a.sh('kill $(pgrep -P $(systemctl show --value -p MainPID colonnade-tpm-check))');
     await waitForOutput('colonnade health', /can no longer decrypt its root key.*the TPM cannot decrypt/su);
@@ -72,7 +72,7 @@ printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $f
 
   test('after the TPM is lost, apply restarts nothing until it has the recovery key', async () => {
     assert.match(await site.untilRuns('colonnade doctor'), /^ok +root key on .* the TPM can decrypt it/mu);
-    await giveTpm(a);
+    await installTpm(a);
     await operator.refused('colonnade doctor', /^FAULT root key on .* the TPM cannot decrypt it/mu);
     await operator.refused('colonnade deploy apply', /nothing was restarted.*add --recovery-key/u);
     await assertReveals();
@@ -113,7 +113,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     }
     assert.ok(lastCall > 10);
     assert.equal(await readCurrentKey(), key);
-    await assertNoCopy(site, a, key);
+    await assertNoKeyCopy(site, a, key);
   });
 
   test('a backup can be restored with the recovery key onto a host that uses wrap and unwrap', async () => {
@@ -146,7 +146,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     await assertReveals();
     await operator.run(`${withPass} colonnade backup drill last`);
     await operator.run('mkdir unpacked; for file in last/*.tar.gz; do tar -xzf $file -C unpacked; done');
-    await assertNoCopy(site, b, key, 'last unpacked');
+    await assertNoKeyCopy(site, b, key, 'last unpacked');
   });
 
   test('health and doctor name a broken protector, and doctor quotes the log once crypto-kms is down', async () => {
@@ -171,7 +171,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     await operator.run(
       'for ending in age wrapped id; do cmp lost/root-key.$ending secrets/root-key.$ending; done',
     );
-    await assertNoCopy(site, b, await readCurrentKey());
+    await assertNoKeyCopy(site, b, await readCurrentKey());
     await assertReveals();
   });
 
@@ -196,10 +196,10 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
       await waitFor(
         'the tunnel',
         () => b.sh(`node -e 'fetch("${issuer.url}").then(() => console.log(1))'`),
-        PATIENTLY,
+        LONG_WAIT,
       );
       const config = parse(await readFile(operator.at('colonnade.yaml'), 'utf8'));
-      const people = peopleOf(issuer);
+      const people = buildPeopleConfig(issuer);
       await operator.describe({ ...config, sign_in: { people } });
       token = (await operator.run('colonnade deploy apply >&2; cat secrets/admin-token')).trim();
       await operator.describe({ ...config, sign_in: { people, retire_bootstrap_token: true } });
@@ -233,7 +233,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
       await assertRetired();
       await operator.run('colonnade deploy login --recovery-key recovery');
       await assertReveals();
-      await waitFor('its record', async () => (await auditOf(b)).includes('ci/root-key'), PATIENTLY);
+      await waitFor('its record', async () => (await readAuditLog(b)).includes('ci/root-key'), LONG_WAIT);
     });
 
     test('once the protector is gone, the recovery key alone restores a backup', async () => {

@@ -1,10 +1,10 @@
 // Helpers for protecting the root key with a simulated host's TPM.
 import assert from 'node:assert/strict';
 import { appendFile } from 'node:fs/promises';
-import { makeRecoveryKey, swtpmArguments, tpmVariable } from '../support/protectors.ts';
+import { buildSwtpmArgs, createRecoveryKey, formatTpmVariable } from '../support/protectors.ts';
 import { waitFor } from '../support/wait-for.ts';
-import type { Host } from './hosts.ts';
-import { PATIENTLY, type Site } from './site.ts';
+import type { SimulatedHost } from './hosts.ts';
+import { LONG_WAIT, type Site } from './site.ts';
 
 const TPM = '/var/lib/swtpm';
 /** Clients connect through this folder. `socket` belongs to swtpm, and `socket.ctrl` to the manager below. */
@@ -29,33 +29,38 @@ createServer((client) => {
 `;
 
 /** Gives a host a new software TPM for systemd and SSH commands to use, destroying any earlier one. */
-export async function giveTpm(host: Host): Promise<void> {
+export async function installTpm(host: SimulatedHost): Promise<void> {
   await host.sh(`set -e
 [ ! -d ${TPM} ] || systemctl stop swtpm tpm-manager
 rm -rf ${TPM}; mkdir -p ${CLIENT_DIR}; ln -s ../socket ${CLIENT_DIR}/socket
 echo ${btoa(MANAGER)} | base64 -d >${TPM}/manager.cjs
 cd /etc/systemd
-printf '[Service]\\nExecStart=/usr/bin/swtpm ${swtpmArguments(TPM).join(' ')}\\n' >system/swtpm.service
+printf '[Service]\\nExecStart=/usr/bin/swtpm ${buildSwtpmArgs(TPM).join(' ')}\\n' >system/swtpm.service
 printf '[Service]\\nExecStart=/usr/local/bin/node ${TPM}/manager.cjs\\n' >system/tpm-manager.service
-printf '[Manager]\\nManagerEnvironment=${tpmVariable(CLIENT_DIR)}\\nDefaultEnvironment=${tpmVariable(CLIENT_DIR)}\\n' >system.conf
+printf '[Manager]\\nManagerEnvironment=${formatTpmVariable(CLIENT_DIR)}\\nDefaultEnvironment=${formatTpmVariable(CLIENT_DIR)}\\n' >system.conf
 systemctl daemon-reload; systemctl start swtpm tpm-manager
-grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(CLIENT_DIR)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
+grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${formatTpmVariable(CLIENT_DIR)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
   const sockets = [TPM, CLIENT_DIR].flatMap((dir) => [`[ -S ${dir}/socket ]`, `[ -S ${dir}/socket.ctrl ]`]);
   await waitFor(
     'the TPM',
     () => host.sh([...sockets, 'printenv SYSTEMD_TPM2_DEVICE'].join(' && ')),
-    PATIENTLY,
+    LONG_WAIT,
   );
 }
 
 /** Adds `root_key` with a TPM to `colonnade.yaml`. The recovery key goes in the file `recovery`. */
 async function addTpmToConfig({ operator }: Site): Promise<void> {
-  const recovery = await makeRecoveryKey(operator.at('recovery'));
+  const recovery = await createRecoveryKey(operator.at('recovery'));
   await appendFile(operator.at('colonnade.yaml'), `root_key: {recovery: [${recovery}], tpm: true}\n`);
 }
 
 /** Searches for the key in the operator's secrets and other `folders`, and in a host's files and journal. */
-export async function assertNoCopy({ operator }: Site, host: Host, key: string, folders = ''): Promise<void> {
+export async function assertNoKeyCopy(
+  { operator }: Site,
+  host: SimulatedHost,
+  key: string,
+  folders = '',
+): Promise<void> {
   const search = (paths: string) => `grep -rlF -D skip -e ${key} ${paths} || [ $? = 1 ]`;
   assert.equal(await operator.run(search(`secrets ${folders}`)), '');
   assert.equal(await host.sh(search('/etc/colonnade /etc/systemd /var/lib/colonnade/crypto-kms')), '');
@@ -66,15 +71,15 @@ export async function assertNoCopy({ operator }: Site, host: Host, key: string, 
  * Protects a single-host installation's plain root key with the TPM, and checks that the secret `password` is still
  * readable.
  */
-export async function protectWithTpm(site: Site, host: Host): Promise<void> {
+export async function protectWithTpm(site: Site, host: SimulatedHost): Promise<void> {
   const { operator } = site;
   const key = (await operator.run('cat secrets/root-key')).trim();
-  await giveTpm(host);
+  await installTpm(host);
   await addTpmToConfig(site);
   const output = await operator.run('colonnade deploy apply --recovery-key recovery 2>&1');
   assert.match(output, /The recovery key and 1 host can decrypt the root key\. Plain copies are deleted\./u);
   assert.ok(!output.includes(key));
-  await assertNoCopy(site, host, key);
+  await assertNoKeyCopy(site, host, key);
   await site.untilRuns('colonnade pillar reveal password --root');
   assert.equal((await operator.run('age -d -i recovery secrets/root-key.age')).trim(), key);
 }

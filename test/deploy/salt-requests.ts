@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { prepareSalt } from '../support/compile-pillar.ts';
-import { masterConfigOf, type Operator } from './operator.ts';
+import { type Operator, readMasterConfig } from './operator.ts';
 
-export type Answer = { askedMs: number; atMs: number; password: string | null; errors: string[] };
+export type SaltRequestResult = { askedMs: number; atMs: number; password: string | null; errors: string[] };
 
 /** Has a real Salt request a secret every second, until `stop` is called. */
 export async function startSaltRequests(operator: Operator, master = 'salt-east', overrides: object = {}) {
-  const config = { ...(await masterConfigOf(operator, master)), ...overrides };
+  const config = { ...(await readMasterConfig(operator, master)), ...overrides };
   const { python, options } = await prepareSalt(operator.at(`asking-${master}`), config);
   const workers = path.join(import.meta.dirname, 'salt_workers.py');
   const salt = spawn('env', [...operator.enter, python, workers, 'web-1'], {
@@ -18,10 +18,10 @@ export async function startSaltRequests(operator: Operator, master = 'salt-east'
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const closed = once(salt, 'close');
-  const results: Answer[] = [];
+  const results: SaltRequestResult[] = [];
   createInterface(salt.stdout).on('line', (line) => results.push(JSON.parse(line)));
   return {
-    answers: results as readonly Answer[],
+    answers: results as readonly SaltRequestResult[],
     /** Waits for each worker's last request. */
     async stop(): Promise<void> {
       salt.stdin.end();

@@ -1,6 +1,6 @@
 // three-hosts.long.test.ts disconnects only the first host. Here, each host in turn loses its network and comes back.
 import { after, before, describe, test } from 'node:test';
-import { cutWhileSaltAsks } from './silent-host.ts';
+import { cutLinkDuringSaltRequests } from './silent-host.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 
 describe('a host that goes silent', { skip: await skipWithoutSite(), timeout: 1_800_000 }, () => {
@@ -19,7 +19,9 @@ describe('a host that goes silent', { skip: await skipWithoutSite(), timeout: 1_
     test(`Salt gets its secret within 20 seconds of losing host ${index + 1}, and the host rejoins`, async (t) => {
       const host = site.hosts.all[index];
       try {
-        t.diagnostic(`the last request failed after ${await cutWhileSaltAsks(site, host, 'first')} ms`);
+        t.diagnostic(
+          `the last request failed after ${await cutLinkDuringSaltRequests(site, host, 'first')} ms`,
+        );
       } finally {
         await host.restoreLink();
         await site.untilRuns('colonnade doctor');

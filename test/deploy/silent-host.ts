@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { waitFor } from '../support/wait-for.ts';
-import type { Host } from './hosts.ts';
-import { type Answer, startSaltRequests } from './salt-requests.ts';
-import { PATIENTLY, type Site } from './site.ts';
+import type { SimulatedHost } from './hosts.ts';
+import { type SaltRequestResult, startSaltRequests } from './salt-requests.ts';
+import { LONG_WAIT, type Site } from './site.ts';
 
 /** The recovery time that docs/operate/outages.md promises. */
 const RECOVERY_MS = 20_000;
@@ -23,17 +23,17 @@ const LATER_REQUESTS = 8;
  * @param onCut called at the moment the link is cut
  * @returns the milliseconds from the cut to the last failed request
  */
-export async function cutWhileSaltAsks(
+export async function cutLinkDuringSaltRequests(
   { operator }: Site,
-  host: Host,
+  host: SimulatedHost,
   password: string,
   onCut?: () => Promise<void>,
 ): Promise<number> {
   const { answers, stop } = await startSaltRequests(operator);
-  const isGood = (result: Answer) => result.password === password;
+  const isGood = (result: SaltRequestResult) => result.password === password;
   let cutAtMs = 0;
-  const isTooLate = (result: Answer) => !isGood(result) && result.atMs > cutAtMs + LIMIT_MS;
-  const isSettled = (result: Answer) => isGood(result) && result.atMs > cutAtMs + RECOVERY_MS;
+  const isTooLate = (result: SaltRequestResult) => !isGood(result) && result.atMs > cutAtMs + LIMIT_MS;
+  const isSettled = (result: SaltRequestResult) => isGood(result) && result.atMs > cutAtMs + RECOVERY_MS;
   const hasRecovered = () =>
     answers.some(
       (_, end) =>
@@ -41,10 +41,10 @@ export async function cutWhileSaltAsks(
     );
   const keepsFailing = () => answers.filter(isTooLate).length > STRAY_FAILURES;
   try {
-    await waitFor('Salt to ask', () => answers.length > 3 && answers.slice(-2).every(isGood), PATIENTLY);
+    await waitFor('Salt to ask', () => answers.length > 3 && answers.slice(-2).every(isGood), LONG_WAIT);
     await host.cutLink();
     cutAtMs = Date.now();
-    const decided = waitFor('later requests', () => hasRecovered() || keepsFailing(), PATIENTLY);
+    const decided = waitFor('later requests', () => hasRecovered() || keepsFailing(), LONG_WAIT);
     await Promise.all([decided.then(stop), onCut?.()]);
   } finally {
     await stop();

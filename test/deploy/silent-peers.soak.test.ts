@@ -11,12 +11,12 @@ import { type TestContext, test } from 'node:test';
 import { connectExchange } from '@colonnade/bus';
 import { findNatsServer, startChild } from '@colonnade/embedded/servers';
 import { connect } from '@nats-io/transport-node';
-import { filesOf } from '../../packages/deploy/src/config/files.ts';
-import { natsUrl } from '../../packages/deploy/src/config/nats.ts';
+import { buildInstanceFiles } from '../../packages/deploy/src/config/files.ts';
+import { buildNatsUrl } from '../../packages/deploy/src/config/nats.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
-import { configDir, STATE_ROOT } from '../../packages/deploy/src/parts.ts';
+import { getConfigDir, STATE_ROOT } from '../../packages/deploy/src/parts.ts';
 import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
-import { shIn } from '../support/protectors.ts';
+import { runShellIn } from '../support/protectors.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { skipWithoutProxy } from './programs.ts';
@@ -46,7 +46,7 @@ async function startPeers(t: TestContext) {
   t.after(() => resources.disposeAsync());
   const dir = resources.use(await tempDir('peers')).path;
   const network = resources.use(await startNetwork(3));
-  for (const number of [1, 2, 3]) await shIn(dir, `ip -n ${network.namespace(number)} link set lo up`);
+  for (const number of [1, 2, 3]) await runShellIn(dir, `ip -n ${network.namespace(number)} link set lo up`);
   const hosts = [1, 2, 3].map(network.address);
   const file = path.join(dir, 'colonnade.yaml');
   await writeFile(
@@ -63,9 +63,11 @@ async function startPeers(t: TestContext) {
     async write(part: 'proxy' | 'exchange', number: number): Promise<string> {
       const folder = path.join(dir, String(number));
       await mkdir(folder);
-      for (const [name, content] of Object.entries(filesOf(site, { part, host: network.address(number) }))) {
+      for (const [name, content] of Object.entries(
+        buildInstanceFiles(site, { part, host: network.address(number) }),
+      )) {
         const relocatedContent = String(content)
-          .replaceAll(configDir(part), folder)
+          .replaceAll(getConfigDir(part), folder)
           .replaceAll(STATE_ROOT, folder);
         await writeFile(path.join(folder, name), relocatedContent);
       }
@@ -163,7 +165,7 @@ test(
     // Connect pillar-api to the server that is about to be lost.
     const connectApi = () =>
       connectExchange({
-        servers: natsUrl(site, 'exchange'),
+        servers: buildNatsUrl(site, 'exchange'),
         hostName: lostAddress,
         caFile,
         key: site.secrets.get('exchange-key'),
@@ -175,7 +177,7 @@ test(
         fitness: undefined,
       });
     const listPeers = (port: number) =>
-      shIn(
+      runShellIn(
         '/',
         `ip netns exec ${network.namespace(2)} ss -Htn state established 'dst ${lostAddress} and ( sport = :${port} or dport = :${port} )'`,
       );

@@ -4,12 +4,12 @@ import { skipWithoutNodes, skipWithoutSystemd } from '../support/kube-nodes/netw
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { startSpanCollector } from '../support/span-collector.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { type Host, startHosts } from './hosts.ts';
+import { type SimulatedHost, startHosts } from './hosts.ts';
 import { compileInSalt, createOperator } from './operator.ts';
 import { skipWithoutProxy } from './programs.ts';
 
 /** Poll slowly, because most checks start a program and the hosts need the CPU. */
-export const PATIENTLY = { limitMs: 240_000, everyMs: 1000 };
+export const LONG_WAIT = { limitMs: 240_000, everyMs: 1000 };
 /** The hook adds a line for each changed pillar. */
 export const HOOK_LOG = '/var/lib/colonnade/hook-runner/ran';
 const AUDIT_DIR = '/var/lib/colonnade/audit-sink';
@@ -17,17 +17,17 @@ const AUDIT_DIR = '/var/lib/colonnade/audit-sink';
 export type Site = Awaited<ReturnType<typeof startSite>>;
 
 /** The data that a restore must bring back. */
-export type Contents = { estate: string; audit: string; hooks: string };
+export type SiteContents = { estate: string; audit: string; hooks: string };
 
 /** Returns the reason the hosts cannot run here, or false if they can. */
 export async function skipWithoutSite(): Promise<false | string> {
   return skipWithoutNodes() || skipWithoutSystemd() || skipWithoutProxy() || (await skipWithoutMongod());
 }
 
-export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT_DIR}/*.log`);
+export const readAuditLog = (host: SimulatedHost): Promise<string> => host.sh(`cat ${AUDIT_DIR}/*.log`);
 
 /** Returns an empty string if the host's hook-runner has not run the hook yet. */
-const readHookLog = (host: Host) => host.sh(`[ ! -e ${HOOK_LOG} ] || cat ${HOOK_LOG}`);
+const readHookLog = (host: SimulatedHost) => host.sh(`[ ! -e ${HOOK_LOG} ] || cat ${HOOK_LOG}`);
 
 /** Boots the hosts. Nothing is installed yet. */
 export async function startSite(
@@ -43,7 +43,7 @@ export async function startSite(
 printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
 
   const retryCommand = (line: string) =>
-    waitFor(line, async () => `${await operator.run(line)}\n`, PATIENTLY);
+    waitFor(line, async () => `${await operator.run(line)}\n`, LONG_WAIT);
 
   async function waitForSaltPassword(password: string): Promise<void> {
     const hasArrived = async () => {
@@ -51,7 +51,7 @@ printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
       assert.equal(pillar.password, password, JSON.stringify(pillar));
       return true;
     };
-    await waitFor('the secret in Salt', hasArrived, PATIENTLY);
+    await waitFor('the secret in Salt', hasArrived, LONG_WAIT);
   }
 
   async function readEstate(): Promise<string> {
@@ -62,12 +62,16 @@ printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
     return text.replaceAll(/"etag":"[^,}]+/gu, '');
   }
 
-  async function assertRestored(first: Host, backedUp: Contents, password: string): Promise<void> {
+  async function assertRestored(
+    first: SimulatedHost,
+    backedUp: SiteContents,
+    password: string,
+  ): Promise<void> {
     assert.equal(await readEstate(), backedUp.estate);
     // A single host has no Sentinels, so Salt's configuration must be regenerated.
     await operator.run('colonnade deploy master salt-east');
     await waitForSaltPassword(password);
-    const audit = new Set((await auditOf(first)).split('\n'));
+    const audit = new Set((await readAuditLog(first)).split('\n'));
     assert.deepEqual(
       backedUp.audit.split('\n').filter((line) => !audit.has(line)),
       [],
@@ -86,14 +90,18 @@ colonnade audit verify --log log/audit.log`);
    * of each.
    */
   async function assertWorksAfterRestore(
-    sinks: readonly [Host, ...Host[]],
-    backedUp: Contents,
+    sinks: readonly [SimulatedHost, ...SimulatedHost[]],
+    backedUp: SiteContents,
   ): Promise<void> {
     await operator.run('colonnade pillar create afterwards --root --value 1');
     const hasRunOnce = async () => (await sinks[0].sh(`cat ${HOOK_LOG}`)) === `${backedUp.hooks}ran\n`;
-    await waitFor('its hook', hasRunOnce, PATIENTLY);
+    await waitFor('its hook', hasRunOnce, LONG_WAIT);
     for (const host of sinks)
-      await waitFor('its audit record', async () => (await auditOf(host)).includes('afterwards'), PATIENTLY);
+      await waitFor(
+        'its audit record',
+        async () => (await readAuditLog(host)).includes('afterwards'),
+        LONG_WAIT,
+      );
   }
 
   const resources = setup.move();
@@ -114,9 +122,9 @@ colonnade audit verify --log log/audit.log`);
         settings: { 'pillar-merger': collector.env, 'crypto-kms': collector.env },
         ...overrides,
       }),
-    readContents: async (first: Host, leader = first): Promise<Contents> => ({
+    readContents: async (first: SimulatedHost, leader = first): Promise<SiteContents> => ({
       estate: await readEstate(),
-      audit: await auditOf(first),
+      audit: await readAuditLog(first),
       hooks: await readHookLog(leader),
     }),
     [Symbol.asyncDispose]: () => resources.disposeAsync(),

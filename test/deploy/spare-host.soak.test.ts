@@ -3,17 +3,17 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
-import type { Host } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import type { Operator } from './operator.ts';
-import { auditOf, HOOK_LOG, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
+import { HOOK_LOG, LONG_WAIT, readAuditLog, type Site, skipWithoutSite, startSite } from './site.ts';
 
 const INSTANCES = { 'pillar-api': 2, 'pillar-merger': 4 };
 
 describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_600_000 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b, c, d] = [] as unknown as [Host, Host, Host, Host];
-  const writeConfigForHosts = (hosts: readonly Host[], overrides: object = {}) =>
+  let [a, b, c, d] = [] as unknown as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
+  const writeConfigForHosts = (hosts: readonly SimulatedHost[], overrides: object = {}) =>
     site.describeAs({
       hosts: hosts.map(({ address }) => address),
       url: undefined,
@@ -24,7 +24,7 @@ describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_
   before(async () => {
     site = await startSite(4);
     ({ operator } = site);
-    [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
+    [a, b, c, d] = site.hosts.all as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
     await writeConfigForHosts([a, b, c], { instances: INSTANCES });
     await operator.run(`colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
@@ -118,7 +118,7 @@ colonnade service create shop --type note --save shop; colonnade subscription se
     await operator.run('colonnade deploy master salt-east');
     assert.match(await site.untilRuns('colonnade doctor'), /stream AUDIT +3 of 3 copies/u);
     await operator.run('colonnade pillar create afterwards --root --value 1');
-    await waitFor('a hook on the spare', () => d.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    await waitFor('a hook on the spare', () => d.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
     await b.destroy();
     await site.untilRuns('printf second | colonnade pillar replace password --root');
     await site.untilSaltGets('second');
@@ -131,7 +131,7 @@ colonnade service create shop --type note --save shop; colonnade subscription se
     await site.untilSaltGets('first');
     await b.sh('grep -q password /var/lib/colonnade/audit-sink/earlier/audit.log');
     await operator.run('colonnade pillar create restored --root --value 1');
-    await waitFor('its audit record', async () => (await auditOf(b)).includes('restored'), PATIENTLY);
-    await waitFor('its hook', () => b.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    await waitFor('its audit record', async () => (await readAuditLog(b)).includes('restored'), LONG_WAIT);
+    await waitFor('its hook', () => b.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
   });
 });

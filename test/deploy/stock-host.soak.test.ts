@@ -1,17 +1,17 @@
 // Installs on a host that has only sshd, systemd, Redis and HAProxy. Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { toolsCache } from '@colonnade/embedded/servers';
+import { getToolsCacheDir } from '@colonnade/embedded/servers';
 import { waitFor } from '../support/wait-for.ts';
-import type { Host } from './hosts.ts';
-import { HOOK_LOG, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
-import { giveRuntimeArchive } from './stock.ts';
+import type { SimulatedHost } from './hosts.ts';
+import { HOOK_LOG, LONG_WAIT, type Site, skipWithoutSite, startSite } from './site.ts';
+import { stageRuntimeArchive } from './stock.ts';
 
 const DRY_RUN = 'colonnade deploy apply --dry-run';
 
 describe('a stock host', { skip: await skipWithoutSite(), timeout: 1_200_000 }, () => {
   let site: Site;
-  let host: Host;
+  let host: SimulatedHost;
   let archive: string;
 
   before(async () => {
@@ -20,7 +20,7 @@ describe('a stock host', { skip: await skipWithoutSite(), timeout: 1_200_000 }, 
     // The host shares this machine's /usr.
     await host.sh('for file in $(which -a node nats-server); do mount --bind /dev/null $file; done');
     await site.describeAs({ hosts: [host.address] });
-    archive = await giveRuntimeArchive(site.operator);
+    archive = await stageRuntimeArchive(site.operator);
   });
   after(() => site?.[Symbol.asyncDispose]());
 
@@ -59,7 +59,7 @@ colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
     await site.untilSaltGets('first');
     await host.sh('/opt/colonnade/bin/colonnade audit tail --lines 1 --once');
-    const hookRanWith = await waitFor('the hook', () => host.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    const hookRanWith = await waitFor('the hook', () => host.sh(`cat ${HOOK_LOG}`), LONG_WAIT);
     assert.match(hookRanWith, /^\/opt\/colonnade\/runtime\/node-/u);
   });
 
@@ -69,7 +69,7 @@ printf first | colonnade pillar create password --root --secret`);
 
   test('without an archive, a program comes from the tools cache', async () => {
     await host.sh('rm -r /opt/colonnade/runtime/nats-server-*');
-    const output = await site.operator.run(`export COLONNADE_CACHE='${toolsCache(process.env)}'
+    const output = await site.operator.run(`export COLONNADE_CACHE='${getToolsCacheDir(process.env)}'
 colonnade deploy apply 2>&1`);
     assert.match(output, /unpacking nats-server-[\d.]+$/mu);
     await host.sh('/opt/colonnade/runtime/nats-server-*/bin/nats-server --version');

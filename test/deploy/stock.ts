@@ -2,19 +2,23 @@ import path from 'node:path';
 import manifest from '../../package.json' with { type: 'json' };
 import { writeChecksums } from '../../packages/deploy/src/checksums.ts';
 import { packRuntime } from '../../packages/deploy/src/shipped/build.ts';
-import { type Architecture, archiveNameOf, SHIPPED } from '../../packages/deploy/src/shipped/pins.ts';
+import {
+  type Architecture,
+  getRuntimeArchiveName,
+  SHIPPED_PROGRAMS,
+} from '../../packages/deploy/src/shipped/pins.ts';
 import type { Operator } from './operator.ts';
 
 /**
  * Puts this machine's runtime archive and its checksum in the operator's folder, as if they had been downloaded.
  * @returns the name of the archive
  */
-export async function giveRuntimeArchive({ at }: Operator): Promise<string> {
+export async function stageRuntimeArchive({ at }: Operator): Promise<string> {
   const arch = process.arch as Architecture;
-  const archive = at(archiveNameOf(manifest.version, arch));
+  const archive = at(getRuntimeArchiveName(manifest.version, arch));
   await packRuntime(
     archive,
-    SHIPPED.map((name) => ({ name, arch })),
+    SHIPPED_PROGRAMS.map((name) => ({ name, arch })),
     () => {},
   );
   await writeChecksums(at(''), [path.basename(archive)]);

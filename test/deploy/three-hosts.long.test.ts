@@ -7,18 +7,18 @@ import { readFile } from 'node:fs/promises';
 import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
-import { onHosts } from '../examples/examples.ts';
+import { formatExampleCommand } from '../../packages/cli/src/terminal/command-line.ts';
+import { hostExamples } from '../examples/examples.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
-import type { Host, Hosts } from './hosts.ts';
-import { type Operator, signAgain } from './operator.ts';
-import { SECOND_RELEASE } from './second-release.ts';
-import { cutWhileSaltAsks } from './silent-host.ts';
-import { auditOf, type Contents, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
+import type { SimulatedHost, SimulatedHosts } from './hosts.ts';
+import { type Operator, recomputeBackupChecksums } from './operator.ts';
+import { BUILD_SECOND_RELEASE } from './second-release.ts';
+import { cutLinkDuringSaltRequests } from './silent-host.ts';
+import { LONG_WAIT, readAuditLog, type Site, type SiteContents, skipWithoutSite, startSite } from './site.ts';
 
-async function assertRunsSecondRelease(host: Host, services: readonly string[]): Promise<void> {
+async function assertRunsSecondRelease(host: SimulatedHost, services: readonly string[]): Promise<void> {
   const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3");
   assert.deepEqual(running.trim().split('\n').sort(), services.map((name) => `second ${name}`).sort());
 }
@@ -26,16 +26,16 @@ async function assertRunsSecondRelease(host: Host, services: readonly string[]):
 describe('an installation on three hosts', { skip: await skipWithoutSite(), timeout: 1_800_000 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b, c] = [] as unknown as Hosts['all'];
-  let backedUp: Contents;
-  const untriedExamples = new Set(onHosts);
+  let [a, b, c] = [] as unknown as SimulatedHosts['all'];
+  let backedUp: SiteContents;
+  const untriedExamples = new Set(hostExamples);
 
   async function runExample(example: string, extraArgs = ''): Promise<string> {
     untriedExamples.delete(example);
-    return await operator.run(`${commandLine(example)} ${extraArgs}`);
+    return await operator.run(`${formatExampleCommand(example)} ${extraArgs}`);
   }
 
-  const buildPlacement = (kms: readonly Host[], extraInstances: object = {}) => ({
+  const buildPlacement = (kms: readonly SimulatedHost[], extraInstances: object = {}) => ({
     instances: { 'hook-runner': 2, 'crypto-kms': kms.map(({ address }) => address), ...extraInstances },
   });
   const first = () => buildPlacement([a, c]);
@@ -50,7 +50,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     site = await startSite();
     ({ operator } = site);
     [a, b, c] = site.hosts.all;
-    await operator.run(`${VETO_HOOKS}\n${SECOND_RELEASE}`);
+    await operator.run(`${VETO_HOOKS}\n${BUILD_SECOND_RELEASE}`);
   });
   after(() => site?.[Symbol.asyncDispose]());
 
@@ -85,7 +85,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     await waitFor(
       'the trace of a merge',
       async () => {
-        const merges = (await auditOf(a))
+        const merges = (await readAuditLog(a))
           .split('\n')
           .filter((line) => line.includes('/bridge/salt-east/web-1'));
         const spans = site.collector.spans.filter(({ traceId }) =>
@@ -97,7 +97,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
           ),
         );
       },
-      PATIENTLY,
+      LONG_WAIT,
     );
   });
 
@@ -117,7 +117,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
           assert.match(report.stdout, /salt-west/u);
           return report;
         },
-        PATIENTLY,
+        LONG_WAIT,
       );
       await c.sh('umount /var/lib/colonnade/proxy');
       await operator.run('colonnade master delete salt-west --yes');
@@ -151,14 +151,15 @@ colonnade deploy apply --yes`);
     assert.equal(await findLeader([a, b]), a);
     const takeover = await prepareTakeover(site, b);
     const search = await beginAuditSearch(site, c);
-    const readAuditIds = async (host: Host) => new Set((await auditOf(host)).match(/"auditID":"[^"]+"/gu));
+    const readAuditIds = async (host: SimulatedHost) =>
+      new Set((await readAuditLog(host)).match(/"auditID":"[^"]+"/gu));
     const recordedIds = await readAuditIds(a);
     assert.ok(recordedIds.size > 0);
     const readRuns = async () =>
       JSON.parse(await site.untilRuns('colonnade hooks history --event pillar-changed --json')).items;
     const firstRun = (await readRuns()).at(-1);
     assert.ok(firstRun);
-    const lastFailureMs = await cutWhileSaltAsks(site, a, 'first', async () =>
+    const lastFailureMs = await cutLinkDuringSaltRequests(site, a, 'first', async () =>
       t.diagnostic(`resumed after (ms): ${JSON.stringify(await takeover.untilResumed())}`),
     );
     t.diagnostic(`Salt's last request failed after ${lastFailureMs} ms`);
@@ -171,12 +172,12 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await waitFor(
       'the copy of the audit log',
       async () => recordedIds.isSubsetOf(await readAuditIds(b)),
-      PATIENTLY,
+      LONG_WAIT,
     );
     const lostHostMessage = `The host ${a.address} does not answer`;
     const isReported = async () =>
       (await operator.attempt('colonnade health')).stdout.includes(lostHostMessage);
-    await waitFor('health to name the host', isReported, PATIENTLY);
+    await waitFor('health to name the host', isReported, LONG_WAIT);
     const skipped = new RegExp(`${a.address} was skipped`, 'u');
     assert.match(await operator.run('colonnade deploy master salt-east 2>&1'), skipped);
     await operator.run(`colonnade backup create without-a
@@ -195,7 +196,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     assert.equal(await findLeader([a, b]), b);
     assert.deepEqual((await readRuns()).at(-1), firstRun);
     await search.assertStillFound();
-    await waitFor('health to see the host again', async () => !(await isReported()), PATIENTLY);
+    await waitFor('health to see the host again', async () => !(await isReported()), LONG_WAIT);
   });
 
   test('its servers cannot be removed by accident', async () => {
@@ -271,7 +272,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     );
     await operator.run('diff -r lost/hooks.d hooks.d');
     await site.assertRestored(b, backedUp, 'second');
-    assert.match(await auditOf(b), /"resource":"tokens".*"subresource":"bootstrap"/u);
+    assert.match(await readAuditLog(b), /"resource":"tokens".*"subresource":"bootstrap"/u);
   });
 
   test('a restore over a running host sets its data aside, and hooks and auditing continue', async () => {
@@ -323,7 +324,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     );
     // Earlier releases did not write row counts.
     await operator.run('cp -r backups/monday plain; rm plain/estate-rows.json');
-    await signAgain(operator, 'plain');
+    await recomputeBackupChecksums(operator, 'plain');
     assert.match(await operator.run('colonnade backup drill plain'), /^decrypted +3$/mu);
   });
 

@@ -7,7 +7,7 @@ import { json } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../support/wait-for.ts';
-import type { Host } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import { startSaltRequests } from './salt-requests.ts';
 import type { Site } from './site.ts';
 
@@ -30,9 +30,9 @@ printf t0 | colonnade pillar create password --root --secret`);
 }
 
 /** Counts the hook's runs on a host. */
-export const countHookRuns = async (host: Host): Promise<number> => (await readEvents(host)).length;
+export const countHookRuns = async (host: SimulatedHost): Promise<number> => (await readEvents(host)).length;
 
-const readEvents = async (host: Host): Promise<string[]> =>
+const readEvents = async (host: SimulatedHost): Promise<string[]> =>
   (await host.sh(`[ ! -e ${EVENT_LOG} ] || cat ${EVENT_LOG}`)).match(/\S+/gu) ?? [];
 
 /**
@@ -41,11 +41,11 @@ const readEvents = async (host: Host): Promise<string[]> =>
  * @param work can wait until the traffic is steady again
  * @returns the number of Salt's requests that failed
  */
-export async function underTraffic(
+export async function runWithTraffic(
   site: Site,
   t: TestContext,
   work: (waitUntilSteady: () => Promise<void>) => Promise<void>,
-  proxies: readonly Host[] = site.hosts.all,
+  proxies: readonly SimulatedHost[] = site.hosts.all,
 ): Promise<number> {
   const salt = await startSaltRequests(site.operator);
   await using cleanup = new AsyncDisposableStack();
@@ -94,7 +94,7 @@ export async function underTraffic(
   return listFailures(listRequests()).length;
 }
 
-async function startWrites({ operator }: Site, proxies: readonly Host[]) {
+async function startWrites({ operator }: Site, proxies: readonly SimulatedHost[]) {
   const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const { pid } = JSON.parse(await operator.run('colonnade pillar get password --root --json'));
@@ -103,7 +103,7 @@ async function startWrites({ operator }: Site, proxies: readonly Host[]) {
   let lostWrites = 0;
 
   async function send(method: string, path = '', extraHeaders: object = {}, body?: object) {
-    const { address } = proxies[writes.length % proxies.length] as Host;
+    const { address } = proxies[writes.length % proxies.length] as SimulatedHost;
     const headers = {
       authorization: `Bearer ${token.trim()}`,
       'content-type': 'application/json',

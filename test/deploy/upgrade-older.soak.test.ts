@@ -1,7 +1,7 @@
 import { after, before, describe } from 'node:test';
 import { RELEASES } from '../upgrade/release.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
-import { installWith, testUpgrade } from './upgrade.ts';
+import { deployRelease, testUpgrade } from './upgrade.ts';
 
 describe('three hosts installed by release 0.3', {
   skip: await skipWithoutSite(),
@@ -11,7 +11,7 @@ describe('three hosts installed by release 0.3', {
 
   before(async () => {
     site = await startSite();
-    await installWith(RELEASES['0.3'], site);
+    await deployRelease(RELEASES['0.3'], site);
   });
   after(() => site?.[Symbol.asyncDispose]());
 

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { LAST_RELEASE } from '../upgrade/release.ts';
-import type { Host } from './hosts.ts';
+import type { SimulatedHost } from './hosts.ts';
 import type { Operator } from './operator.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
-import { describeAs, installWith, testUpgrade } from './upgrade.ts';
+import { deployRelease, testUpgrade, writeUntracedConfig } from './upgrade.ts';
 
 describe('four hosts installed by the last release', {
   skip: await skipWithoutSite(),
@@ -13,20 +13,20 @@ describe('four hosts installed by the last release', {
 }, () => {
   let site: Site;
   let operator: Operator;
-  let [a, b, c, d] = [] as unknown as [Host, Host, Host, Host];
+  let [a, b, c, d] = [] as unknown as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
 
   before(async () => {
     site = await startSite(4);
     ({ operator } = site);
-    [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
-    await installWith(LAST_RELEASE, site);
+    [a, b, c, d] = site.hosts.all as [SimulatedHost, SimulatedHost, SimulatedHost, SimulatedHost];
+    await deployRelease(LAST_RELEASE, site);
   });
   after(() => site?.[Symbol.asyncDispose]());
 
   testUpgrade(() => site);
 
   test('a host removed from colonnade.yaml is stopped and wiped after confirmation', async () => {
-    await describeAs(site, { hosts: [a, b, c].map(({ address }) => address) });
+    await writeUntracedConfig(site, { hosts: [a, b, c].map(({ address }) => address) });
     await operator.refused('colonnade deploy apply', new RegExp(`stop ${d.address} .*add --yes`, 'u'));
     assert.notEqual(await d.sh("pgrep -f '[l]ib/pillar-api'"), '');
     assert.match(

@@ -9,23 +9,23 @@ import { installRelease } from '../upgrade/release.ts';
 import type { Site } from './site.ts';
 
 /** Writes `colonnade.yaml` without the span collector's settings. */
-export const describeAs = (site: Site, overrides: object = {}): Promise<void> =>
+export const writeUntracedConfig = (site: Site, overrides: object = {}): Promise<void> =>
   site.describeAs({ settings: {}, ...overrides });
 
 /** Installs a release with its own CLI, adds a master and a secret, and points `colonnade.yaml` at this version. */
-export async function installWith(commit: string, site: Site): Promise<void> {
+export async function deployRelease(commit: string, site: Site): Promise<void> {
   const release = await installRelease(commit);
-  await describeAs(site, { release: 'last.tar.gz' });
+  await writeUntracedConfig(site, { release: 'last.tar.gz' });
   await site.operator.run(`last() { '${process.execPath}' '${release}/lib/colonnade.cjs' "$@"; }
 export COLONNADE_CACHE='${release}/..' HOME='${process.env.HOME}'
 '${process.execPath}' '${release}/scripts/release.ts' --archive last.tar.gz
 last deploy apply; . ./cli.env; last deploy master salt-east
 printf first | last pillar create password --root --secret`);
   await site.untilSaltGets('first');
-  await describeAs(site);
+  await writeUntracedConfig(site);
 }
 
-/** Adds the tests that upgrade a site after `installWith`. */
+/** Adds the tests that upgrade a site after `deployRelease`. */
 export function testUpgrade(getSite: () => Site): void {
   test('the package upgrades them while the API keeps responding', (t) => upgradeUnderLoad(getSite(), t));
 

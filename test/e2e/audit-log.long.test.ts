@@ -3,8 +3,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, parseValue, toPlain, type Value } from '@colonnade/value';
-import { startWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
-import { stackForTests, type TestStack } from '../support/stack.ts';
+import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
+import { startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -21,7 +21,7 @@ type Line = {
 describe('the audit log of a full installation', () => {
   let stack: TestStack;
   before(async () => {
-    stack = await stackForTests();
+    stack = await startTestStack();
   });
   after(() => stack[Symbol.asyncDispose]());
 
@@ -53,16 +53,16 @@ describe('the audit log of a full installation', () => {
 
 describe('the example in docs/security/audit.md', () => {
   let stack: TestStack;
-  let webhook: Awaited<ReturnType<typeof startWebhook>>;
+  let webhook: Awaited<ReturnType<typeof startFakeWebhook>>;
   const resources = new AsyncDisposableStack();
   before(async () => {
     const dir = resources.use(await tempDir('audit-example'));
     const [policy] = await readYamlBlocks('docs/security/audit.md');
     const auditPolicyFile = path.join(dir.path, 'policy.yaml');
     await writeFile(auditPolicyFile, policy ?? '');
-    webhook = resources.use(await startWebhook());
+    webhook = resources.use(await startFakeWebhook());
     const auditWebhookFile = await writeKubeconfig(dir.path, { server: webhook.url });
-    stack = resources.use(await stackForTests({ auditPolicyFile, auditWebhookFile, env: FAST_WEBHOOK }));
+    stack = resources.use(await startTestStack({ auditPolicyFile, auditWebhookFile, env: FAST_WEBHOOK }));
   });
   after(() => resources.disposeAsync());
 
@@ -111,7 +111,7 @@ describe('the example in docs/security/audit.md', () => {
 });
 
 test('every audit metric that has an alert rule is exported from startup', async () => {
-  await using stack = await stackForTests();
+  await using stack = await startTestStack();
   const rules = await readFile(path.join(import.meta.dirname, '../../infra/monitoring/alerts.yaml'), 'utf8');
   const findMetricNames = (text: string) =>
     new Set(text.match(/colonnade_audit_[a-z_]+(?:\{[a-z]+="[a-z]+"\})?/gu));

@@ -5,12 +5,12 @@ import { after, before, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { type ApiClient, createApiClient, type ServiceProcess, startService } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
-import { namesOf } from '../../packages/audit-log/src/index.ts';
+import { getLogFileNames } from '../../packages/audit-log/src/index.ts';
 import { runInProcess } from '../../packages/cli/test/in-process.ts';
 import { acquireFileLock } from '../../packages/service-kit/src/index.ts';
-import { eventOf, publishList, readIds } from '../../services/audit-sink/test/support.ts';
-import { type ApiWorld, plain, startWorld } from '../../services/pillar-api/test/support.ts';
-import { CHECKOUT, programIn } from '../faults/cluster/replicas.ts';
+import { buildAuditEvent, publishList, readIds } from '../../services/audit-sink/test/support.ts';
+import { type ApiWorld, startApiWorld, toPlainBody } from '../../services/pillar-api/test/support.ts';
+import { REPO_ROOT, resolveReleaseProgram } from '../faults/cluster/replicas.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { installRelease, LAST_RELEASE, RELEASES } from '../upgrade/release.ts';
@@ -29,7 +29,9 @@ let publisher: Bus;
 
 before(async () => {
   // A busy machine must not look like a lost host.
-  world = resources.use(await startWorld({ bus: { auditCopy: true }, env: { REQUEST_BUDGET_MS: '30000' } }));
+  world = resources.use(
+    await startApiWorld({ bus: { auditCopy: true }, env: { REQUEST_BUDGET_MS: '30000' } }),
+  );
   publisher = await world.bus.as('pillar-api');
   await Promise.all([startSink('first'), startSink('copy')]);
   await storeRecords();
@@ -38,11 +40,11 @@ after(() => resources.disposeAsync());
 
 const getLogPath = (log: Log) => path.join(world.dir, log, 'audit.log');
 
-async function startSink(log: Log, version = CHECKOUT): Promise<void> {
+async function startSink(log: Log, version = REPO_ROOT): Promise<void> {
   await signal(log, 'SIGTERM');
   const sink = await startService({
     name: 'audit-sink',
-    main: programIn(version, 'audit-sink'),
+    main: resolveReleaseProgram(version, 'audit-sink'),
     portVariable: 'OPS_PORT',
     logFile: path.join(world.dir, `${log}.log`),
     env: {
@@ -65,7 +67,7 @@ async function storeRecords(logs: Iterable<Log> = sinks.keys()): Promise<void> {
     const ids = Array.from({ length: 5 }, (_, i) => `record-${storedIds.length + i}`);
     await publishList(
       publisher,
-      ids.map((id) => eventOf(id)),
+      ids.map((id) => buildAuditEvent(id)),
     );
     storedIds.unshift(...ids.toReversed());
   }
@@ -78,7 +80,7 @@ function waitUntilWritten(log: Log, id: string) {
 
 async function readPage(before?: Page, api: ApiClient = world.admin): Promise<Page> {
   const cursor = before?.cursor ? `&cursor=${before.cursor}` : '';
-  const page = plain(await api.call('GET', `/audit?user=alice&limit=4${cursor}`));
+  const page = toPlainBody(await api.call('GET', `/audit?user=alice&limit=4${cursor}`));
   const ids = (page.items as { audit_id: string }[]).map(({ audit_id: id }) => id);
   return { ids: [...(before?.ids ?? []), ...ids], cursor: page.next_cursor as string | null };
 }
@@ -103,7 +105,7 @@ test('a search uses the copy while the first log is behind, and without the copy
   {
     // An audit-sink that waits for the lock answers searches but writes nothing, like one with a full disk.
     using _lock = await acquireFileLock(
-      namesOf(getLogPath('first')).lock,
+      getLogFileNames(getLogPath('first')).lock,
       AbortSignal.timeout(60_000),
       () => {},
     );
@@ -113,7 +115,7 @@ test('a search uses the copy while the first log is behind, and without the copy
     await assertFinishes(await readPage());
 
     await signal('copy', 'SIGTERM');
-    const completeUntil = String(plain(await world.admin.call('GET', '/audit?limit=1')).complete_until);
+    const completeUntil = String(toPlainBody(await world.admin.call('GET', '/audit?limit=1')).complete_until);
     assert.ok(completeUntil > startedAt && completeUntil <= stoppedAt, completeUntil);
     const env = { COLONNADE_URL: world.api.url, COLONNADE_TOKEN: world.adminToken };
     for (const args of [
@@ -127,7 +129,7 @@ test('a search uses the copy while the first log is behind, and without the copy
   await startSink('copy');
   await waitFor(
     'a complete answer',
-    async () => !('complete_until' in plain(await world.admin.call('GET', '/audit?limit=1'))),
+    async () => !('complete_until' in toPlainBody(await world.admin.call('GET', '/audit?limit=1'))),
     LIMIT,
   );
   await storeRecords();
@@ -139,7 +141,7 @@ soakTest('cursors work between this release and 0.3', () => checkCursors(RELEASE
 
 async function checkCursors(commit: string): Promise<void> {
   const release = await installRelease(commit);
-  await using oldProcess = await world.startApi({}, programIn(release, 'pillar-api'));
+  await using oldProcess = await world.startApi({}, resolveReleaseProgram(release, 'pillar-api'));
   const oldApi = createApiClient(oldProcess.url, world.adminToken);
   const [oldCursor, newCursor] = [await readPage(undefined, oldApi), await readPage()];
   await assertFinishes(oldCursor);
@@ -156,12 +158,12 @@ async function checkCursors(commit: string): Promise<void> {
 
 test('earlier records are found while the first host is gone, and after it is replaced', async () => {
   const secret = { name: 'db_password', tgt_type: 'root', value: 'hunter2', is_secret: true };
-  const { pid } = plain(await world.admin.call('POST', '/pillars', fromPlain(secret)));
+  const { pid } = toPlainBody(await world.admin.call('POST', '/pillars', fromPlain(secret)));
   const bob = await world.as(['admin'], 'bob');
   await bob.call('POST', `/pillars/${pid}/reveal`);
   await storeRecords();
   const assertExposed = async () => {
-    const exposure = JSON.stringify(plain(await world.admin.call('GET', '/exposure?user=bob')));
+    const exposure = JSON.stringify(toPlainBody(await world.admin.call('GET', '/exposure?user=bob')));
     assert.match(exposure, /db_password/u);
   };
 
@@ -181,7 +183,7 @@ test('earlier records are found while the first host is gone, and after it is re
 
 test('with the copy gone too, a search ends where the replaced log begins, and says so', async () => {
   await signal('copy', 'SIGKILL');
-  const page = plain(await world.admin.call('GET', '/audit?limit=500'));
+  const page = toPlainBody(await world.admin.call('GET', '/audit?limit=500'));
   assert.equal(page.next_cursor, null);
   assert.equal((page.items as { verb: string }[]).at(-1)?.verb, 'gap');
 });

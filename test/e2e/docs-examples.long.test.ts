@@ -2,13 +2,13 @@
 import { describe, test } from 'node:test';
 import { loadSample } from '@colonnade/embedded';
 import { openShell } from '../../packages/cli/test/shell.ts';
-import { bundledCli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
-import { runForwarding } from '../examples/forwarding-shell.ts';
+import { createBundledCli, getStackEnv, writePrivateFile } from '../../packages/cli/test/support.ts';
+import { runInForwardingShell } from '../examples/forwarding-shell.ts';
 import { startSaltBox } from '../examples/servers.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
-import { stackForTests, type TestStack } from '../support/stack.ts';
-import { followPage, type Reader } from '../support/transcript.ts';
+import { startTestStack, type TestStack } from '../support/stack.ts';
+import { runPageExamples, type TranscriptOptions } from '../support/transcript.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';
 
@@ -58,14 +58,19 @@ const PAGE_GROUPS = [
 const withoutMongod = await skipWithoutMongod();
 
 /** Starts a new installation with the sample estate, and a shell set up as in docs/pillars/command-line.md. */
-async function openSample(resources: AsyncDisposableStack): Promise<{ world: TestStack; reader: Reader }> {
-  const world = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+async function openSample(
+  resources: AsyncDisposableStack,
+): Promise<{ world: TestStack; reader: TranscriptOptions }> {
+  const world = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
   const { dir, redis } = world.stack;
   await loadSample(world.api, redis, `${dir}/secrets/masters`);
   await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
-  const cli = resources.use(await bundledCli({ ...environmentOf(world), DATA: dir }));
+  const cli = resources.use(await createBundledCli({ ...getStackEnv(world), DATA: dir }));
   await openShell(cli);
-  return { world, reader: { cwd: cli.dir, env: cli.env, ...(isSoakTest ? {} : { forward: runForwarding }) } };
+  return {
+    world,
+    reader: { cwd: cli.dir, env: cli.env, ...(isSoakTest ? {} : { forward: runInForwardingShell }) },
+  };
 }
 
 describe('the examples in the manual', { timeout: 1_200_000 }, () => {
@@ -76,7 +81,7 @@ describe('the examples in the manual', { timeout: 1_200_000 }, () => {
       // The blocks below this heading are hooks, which hooks-docs.long.test.ts runs.
       const getPageOptions = (page: string) => (page === 'automation/hooks.md' ? { above: '## Events' } : {});
       for (const page of pages)
-        await t.test(page, () => followPage(page, { ...reader, ...getPageOptions(page) }));
+        await t.test(page, () => runPageExamples(page, { ...reader, ...getPageOptions(page) }));
     });
   }
 
@@ -85,15 +90,15 @@ describe('the examples in the manual', { timeout: 1_200_000 }, () => {
     const { world, reader } = await openSample(resources);
     await t.test('salt-box.md', { skip: withoutMongod }, async () => {
       const sourceUrl = `'${(await startSaltBox(resources)).replace('/?', '/saltbox?')}'`;
-      await privateFile(reader.cwd, 'saltbox.key', Buffer.alloc(32).toString('base64'));
-      await followPage('salt/salt-box.md', {
+      await writePrivateFile(reader.cwd, 'saltbox.key', Buffer.alloc(32).toString('base64'));
+      await runPageExamples('salt/salt-box.md', {
         ...reader,
         adapt: (command, run) => run(command.replace('mongodb://db-1:27017/saltbox', sourceUrl)),
       });
     });
     await world.stack.kms.kill('SIGTERM');
-    await t.test('outages.md', () => followPage('operate/outages.md', reader));
+    await t.test('outages.md', () => runPageExamples('operate/outages.md', reader));
     await world.stack.api.kill('SIGTERM');
-    await t.test('stores.md', () => followPage('operate/stores.md', reader));
+    await t.test('stores.md', () => runPageExamples('operate/stores.md', reader));
   });
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { Explained } from '@colonnade/contracts';
+import type { ExplainResponse } from '@colonnade/contracts';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const SECRET = 'correct horse battery staple';
 const MINION = { master: 'm1', minion_id: 'web' };
@@ -13,7 +13,7 @@ const minionTarget = { tgt_type: 'minion', ...MINION };
 describe('what a minion would have received at a past clock', () => {
   let stack: TestStack;
   /** The explanation that the API returned at each clock value. */
-  const explanationsByClock = new Map<number, Explained>();
+  const explanationsByClock = new Map<number, ExplainResponse>();
 
   const send = async (method: string, url: string, body?: unknown, etag?: string) => {
     const headers: Record<string, string> = etag === undefined ? {} : { 'if-match': etag };
@@ -22,9 +22,12 @@ describe('what a minion would have received at a past clock', () => {
     return toPlain(value ?? null) as Record<string, unknown>;
   };
   const explain = (query: Record<string, string> = {}) =>
-    send('GET', `/explain?${new URLSearchParams({ ...MINION, ...query })}`) as unknown as Promise<Explained>;
+    send(
+      'GET',
+      `/explain?${new URLSearchParams({ ...MINION, ...query })}`,
+    ) as unknown as Promise<ExplainResponse>;
   const preview = (body: object) =>
-    send('POST', '/explain/preview', { ...MINION, ...body }) as unknown as Promise<Explained>;
+    send('POST', '/explain/preview', { ...MINION, ...body }) as unknown as Promise<ExplainResponse>;
   const create = (target: object, name: string, value: unknown, is_secret = false) =>
     send('POST', '/pillars', { ...target, name, value, is_secret });
   const callPillarRoute = async (method: string, pid: unknown, action: string, body?: unknown) => {
@@ -37,16 +40,16 @@ describe('what a minion would have received at a past clock', () => {
     return Number(explanation.clock);
   };
   /** Strips the details that differ only because the explanation is of a past state, such as purged values. */
-  const comparableKeys = ({ keys }: Explained) =>
+  const comparableKeys = ({ keys }: ExplainResponse) =>
     keys.map(({ purged: _, winner, overrode, ...key }) => ({
       ...key,
       from: [winner, ...overrode].map(({ version: __, ...origin }) => origin),
     }));
 
   before(async () => {
-    stack = await stackForTests({ env: { HISTORY_KEEP_VERSIONS: '2', HISTORY_RUN_MS: '0' } });
+    stack = await startTestStack({ env: { HISTORY_KEEP_VERSIONS: '2', HISTORY_RUN_MS: '0' } });
     await stack.addMaster('m1');
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     await write.collection('eu');
     await write.collection('web', 'eu');
     await write.minion('m1', 'web', ['web']);
@@ -105,7 +108,7 @@ describe('what a minion would have received at a past clock', () => {
     const clock = await recordExplanation();
     const before = explanationsByClock.get(clock);
     assert.ok(before);
-    await writeEstate(stack.api).minion('m1', 'web', ['eu']);
+    await createEstateWriter(stack.api).minion('m1', 'web', ['eu']);
     const { scopes, at, clock: now } = await explain({ at: String(clock) });
     assert.ok(scopes.join().includes('collection:web') && Number(at) === clock && Number(now) > clock);
     const previewed = await preview({ at: clock, collections: ['web'] });

@@ -13,8 +13,8 @@ import { promisify } from 'node:util';
 import { type BridgeClient, createApiClient } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { redisForTests } from '../support/servers.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { startTestRedis } from '../support/servers.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 type Pair = { current: string; previous: string };
@@ -26,14 +26,14 @@ const IF_EXISTS = { 'if-match': '*' };
 
 let world: TestStack;
 let bridges: Record<string, BridgeClient>;
-let write: ReturnType<typeof writeEstate>;
+let write: ReturnType<typeof createEstateWriter>;
 before(async () => {
-  world = await stackForTests();
+  world = await startTestStack();
   bridges = {
     east: world.bridge(await world.addMaster('east')),
     west: world.bridge(await world.addMaster('west')),
   };
-  write = writeEstate(world.api);
+  write = createEstateWriter(world.api);
   await send('POST', '/authorities', {
     name: 'internal',
     hosts: ['east/*.example'],
@@ -90,7 +90,7 @@ test('Redis accepts its clients throughout a rotation, and not after the previou
   const password = generate({ type: 'password', previous: true, length: 40 });
   const pillar = await share('cache', { password, token: { '!secret': 'kept' } }, ['cache-1']);
   const read = () => fetchValue<{ password: Pair; token: string }>('cache-1', 'cache');
-  await using server = await redisForTests();
+  await using server = await startTestRedis();
   const { host, port } = server;
   const command = async (username: string, password: string, ...args: [string, ...string[]]) => {
     const redis = new Redis({

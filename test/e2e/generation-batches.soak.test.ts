@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const MASTER = 'east';
@@ -18,12 +18,12 @@ const LONG_WAIT = { limitMs: 120_000, everyMs: 200 };
 describe('policies that take effect in batches', () => {
   const resources = new AsyncDisposableStack();
   let world: TestStack;
-  let estate: ReturnType<typeof writeEstate>;
+  let estate: ReturnType<typeof createEstateWriter>;
   let pid: string;
 
   before(async () => {
-    world = resources.use(await stackForTests({ mergers: 2, env: { GENERATION_DEBOUNCE_MS: '20' } }));
-    estate = writeEstate(world.api);
+    world = resources.use(await startTestStack({ mergers: 2, env: { GENERATION_DEBOUNCE_MS: '20' } }));
+    estate = createEstateWriter(world.api);
     await world.addMaster(MASTER);
     for (const minion of MINIONS) await estate.minion(MASTER, minion, []);
     ({ pid } = await estate.pillar({ tgt_type: 'root' }, 'motd', 'value 0'));

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { bridgeRefreshKey } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';
 
@@ -30,7 +30,7 @@ const VICTIMS = ['leader', 'mergers', 'nats'] as const;
 describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => {
   const resources = new AsyncDisposableStack();
   let world: TestStack;
-  let estate: ReturnType<typeof writeEstate>;
+  let estate: ReturnType<typeof createEstateWriter>;
   let runners: ServiceProcess[];
   let redis: Redis;
   let pid: string;
@@ -40,8 +40,8 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
 
   before(async () => {
     const env = { GENERATION_DEBOUNCE_MS: '20', HOOKS_GRACE_MS: '50' };
-    world = resources.use(await stackForTests({ mergers: 2, env }));
-    estate = writeEstate(world.api);
+    world = resources.use(await startTestStack({ mergers: 2, env }));
+    estate = createEstateWriter(world.api);
     const { stack } = world;
     const second = await startService({
       name: 'hook-runner',

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { STEPS } from '../../services/hook-runner/src/generation/step-times.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { GENERATION_STEPS } from '../../services/hook-runner/src/generation/step-times.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const HOOKED_EVENTS = [
@@ -13,12 +13,12 @@ const HOOKED_EVENTS = [
   'policy-generation-node-finished',
   'policy-generation-finished',
 ];
-const ALL_STEPS = Object.values(STEPS);
+const ALL_STEPS = Object.values(GENERATION_STEPS);
 
 describe('the steps of a generation', () => {
   let world: TestStack;
   before(async () => {
-    world = await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } });
+    world = await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } });
     await world.addMaster('east');
     for (const event of HOOKED_EVENTS) {
       const file = path.join(world.stack.hooksDir, event, '10-slow');
@@ -47,13 +47,13 @@ describe('the steps of a generation', () => {
   };
 
   test('each step has a log line and a metric that advances with every generation', async () => {
-    const estate = writeEstate(world.api);
+    const estate = createEstateWriter(world.api);
     for (const name of ['rule/a', 'rule/b'])
       await estate.pillar({ tgt_type: 'root' }, name, { directives: [] });
     await estate.minion('east', 'web-1', []);
     const first = await waitFor('a first generation', async () => {
       const steps = await scrape();
-      return (steps.get(STEPS.readyHooks)?.seconds ?? 0) > 0 ? steps : undefined;
+      return (steps.get(GENERATION_STEPS.readyHooks)?.seconds ?? 0) > 0 ? steps : undefined;
     });
     await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello');
     const second = await waitFor('the one of the pillar', async () => {
@@ -63,14 +63,20 @@ describe('the steps of a generation', () => {
       );
       // A late event can start a generation that advances the counts without writing any minion.
       const hasWritten =
-        (steps.get(STEPS.readyHooks)?.seconds ?? 0) > (first.get(STEPS.readyHooks)?.seconds ?? 0);
+        (steps.get(GENERATION_STEPS.readyHooks)?.seconds ?? 0) >
+        (first.get(GENERATION_STEPS.readyHooks)?.seconds ?? 0);
       return hasAdvanced && hasWritten ? steps : undefined;
     });
     for (const step of ALL_STEPS) {
       const { seconds = 0 } = second.get(step) ?? {};
       assert.ok(seconds > (first.get(step)?.seconds ?? 0), `${step} took no time`);
     }
-    for (const step of [STEPS.startHooks, STEPS.readyHooks, STEPS.finishedHooks, STEPS.endHooks]) {
+    for (const step of [
+      GENERATION_STEPS.startHooks,
+      GENERATION_STEPS.readyHooks,
+      GENERATION_STEPS.finishedHooks,
+      GENERATION_STEPS.endHooks,
+    ]) {
       assert.ok((second.get(step)?.seconds ?? 0) >= 0.05, `${step} has the time of its hooks`);
     }
     // The log is written shortly after the metrics are updated.
@@ -78,7 +84,7 @@ describe('the steps of a generation', () => {
       const log = await readFile(path.join(world.stack.dir, 'logs', 'hook-runner.log'), 'utf8');
       const entries = log.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
       const finishedCount = entries.filter(({ msg }) => msg === 'Timing summary, total').length;
-      return finishedCount >= (second.get(STEPS.readyHooks)?.count ?? 0) ? entries : undefined;
+      return finishedCount >= (second.get(GENERATION_STEPS.readyHooks)?.count ?? 0) ? entries : undefined;
     });
     const summaries = lines.filter(
       ({ namespace, msg }) => namespace === 'policy.generation.timing' && msg === 'Timing summary',

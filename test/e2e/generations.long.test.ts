@@ -3,7 +3,7 @@ import { chmod, mkdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';
 
@@ -11,10 +11,13 @@ const MASTER = 'east';
 
 describe('when pillars change', () => {
   let world: TestStack;
-  let estate: ReturnType<typeof writeEstate>;
+  let estate: ReturnType<typeof createEstateWriter>;
   before(async () => {
-    world = await stackForTests({ mergers: 2, env: { GENERATION_DEBOUNCE_MS: '50', HOOKS_GRACE_MS: '100' } });
-    estate = writeEstate(world.api);
+    world = await startTestStack({
+      mergers: 2,
+      env: { GENERATION_DEBOUNCE_MS: '50', HOOKS_GRACE_MS: '100' },
+    });
+    estate = createEstateWriter(world.api);
     await world.addMaster(MASTER);
     await estate.collection('web');
     await estate.minion(MASTER, 'web-1', ['web']);

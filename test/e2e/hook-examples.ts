@@ -1,8 +1,8 @@
 /** A hook, the command that runs it by hand, and what it prints. */
-export type Example = { event: string; name: string; script: string; command: string; says: string };
+export type HookExample = { event: string; name: string; script: string; command: string; says: string };
 
 /** One hook for each event that has no section under "Examples" in docs/automation/hooks.md. */
-export const MORE_EXAMPLES: readonly Example[] = [
+export const EXTRA_HOOK_EXAMPLES: readonly HookExample[] = [
   {
     event: 'node-pre-deletion',
     name: '10-keep-databases',

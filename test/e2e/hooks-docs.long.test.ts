@@ -4,15 +4,15 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv, type TestCli } from '../../packages/cli/test/support.ts';
 import { HOOK_EVENT_NAMES } from '../../services/hook-runner/src/run/hook-events.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';
-import { type Example, MORE_EXAMPLES } from './hook-examples.ts';
+import { EXTRA_HOOK_EXAMPLES, type HookExample } from './hook-examples.ts';
 
 /** Parses each section of the page that is named after an event into a script, a command and the expected output. */
-function readExamples(): Example[] {
+function readExamples(): HookExample[] {
   const text = readFileSync(new URL('../../docs/automation/hooks.md', import.meta.url), 'utf8');
   const section =
     /^### ([a-z-]+)\n\n.*: `([^`]+)`\n\n```sh\n([\s\S]*?)\n```\n\n```console\n\$ colonnade (.*)\n([\s\S]*?)\n```$/gmu;
@@ -25,13 +25,13 @@ function readExamples(): Example[] {
 
 describe('the examples in docs/automation/hooks.md', () => {
   const resources = new AsyncDisposableStack();
-  const examples = [...readExamples(), ...MORE_EXAMPLES];
+  const examples = [...readExamples(), ...EXTRA_HOOK_EXAMPLES];
   let world: TestStack;
-  let cli: Cli;
+  let cli: TestCli;
   before(async () => {
-    world = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
-    cli = resources.use(await bundledCli(environmentOf(world)));
-    const estate = writeEstate(world.api);
+    world = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    cli = resources.use(await createBundledCli(getStackEnv(world)));
+    const estate = createEstateWriter(world.api);
     await world.addMaster('salt-east');
     await estate.minion('salt-east', 'shop-1.example', []);
     const facts = {
@@ -62,7 +62,7 @@ describe('the examples in docs/automation/hooks.md', () => {
       if (!(await areGenerationsIdle(world.api))) return false;
       if (isListed()) return true;
       changes += 1;
-      await writeEstate(world.api).pillar({ tgt_type: 'root' }, `change_${changes}`, changes);
+      await createEstateWriter(world.api).pillar({ tgt_type: 'root' }, `change_${changes}`, changes);
       return false;
     };
     await waitFor('a last generation that updated', changeUntilListed, { limitMs: 30_000, everyMs: 1500 });

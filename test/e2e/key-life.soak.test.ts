@@ -6,8 +6,8 @@ import type { ColonnadeError } from '@colonnade/contracts';
 import { type BridgeClient, type ServiceProcess, startService } from '@colonnade/embedded';
 import { type EstateReader, openSqliteReader } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { callOffDeath, killableEnv, orderDeath } from '../support/die-at.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { buildKillableEnv, clearKillPoint, setKillPoint } from '../support/die-at.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -53,11 +53,11 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     const ordersDir = resources.use(await tempDir('orders')).path;
     const getOrderFile = (name: string) => path.join(ordersDir, name);
     const env = async ({ name }: { name: string }): Promise<Record<string, string>> => {
-      if (name === 'crypto-kms') return { ...KMS_ENV, ...killableEnv(getOrderFile(name)) };
+      if (name === 'crypto-kms') return { ...KMS_ENV, ...buildKillableEnv(getOrderFile(name)) };
       if (name !== 'pillar-api') return {};
-      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...killableEnv(getOrderFile(name)) };
+      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...buildKillableEnv(getOrderFile(name)) };
     };
-    stack = resources.use(await stackForTests({ mergers: 2, env }));
+    stack = resources.use(await startTestStack({ mergers: 2, env }));
     const { dir, secrets, nats, storePath } = stack.stack;
     const name = 'crypto-kms';
     const second = resources.use(
@@ -67,7 +67,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
         logFile: path.join(dir, 'logs', 'crypto-kms-2.log'),
         env: {
           ...KMS_ENV,
-          ...killableEnv(getOrderFile('crypto-kms-2')),
+          ...buildKillableEnv(getOrderFile('crypto-kms-2')),
           NATS_URL: nats.url,
           NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name],
           KMS_STATE_DIR: path.join(dir, 'kms'),
@@ -91,7 +91,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     }
     bridge = stack.bridge(await stack.addMaster('m1'));
     reader = resources.use(await openSqliteReader({ path: storePath }));
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     await write.collection('c0');
     await write.minion('m1', 'web', ['c0']);
     for (let i = 0; i < SECRETS; i += 1) {
@@ -174,7 +174,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
   async function restart(killable: KillableProcess): Promise<void> {
     const start = async () => {
       // A process that is ordered to die during startup needs one more restart.
-      await callOffDeath(killable.orderFile);
+      await clearKillPoint(killable.orderFile);
       await killable.process.restart();
       return true;
     };
@@ -193,7 +193,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     isDone: () => Promise<boolean>,
   ): Promise<void> {
     const order = { step, when: step % 2 === 1 ? 'before' : 'after', below: stack.stack.dir } as const;
-    for (const name of names) await orderDeath((killables.get(name) ?? assert.fail(name)).orderFile, order);
+    for (const name of names) await setKillPoint((killables.get(name) ?? assert.fail(name)).orderFile, order);
     await sendRequest().catch(() => undefined);
     const attempt = async () => {
       if (await isDone()) return true;
@@ -202,7 +202,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     };
     await waitFor(description, attempt, { limitMs: 60_000 });
     for (const { orderFile, back } of killables.values()) {
-      await callOffDeath(orderFile);
+      await clearKillPoint(orderFile);
       await back;
     }
     await assertCompleteMerge(description);

@@ -4,10 +4,10 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BRIDGE_EVENT, bridgeReplyKey, writeBridgeRequest } from '@colonnade/contracts';
 import type { MasterCredentials } from '@colonnade/embedded';
-import { orderedText, parseValue, type ValueObject } from '@colonnade/value';
+import { parseValue, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { cliProgram } from '../support/bundles.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const VALUE = '{"zeta":1,"22":2,"*":3,"alpha":{"b":1,"a":2}}';
 const ROOT = { tgt_type: 'root' };
@@ -17,11 +17,11 @@ const MINION_TARGET = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
 let world: TestStack;
 let credentials: MasterCredentials;
 let redis: Redis;
-let write: ReturnType<typeof writeEstate>;
+let write: ReturnType<typeof createEstateWriter>;
 before(async () => {
-  world = await stackForTests();
+  world = await startTestStack();
   credentials = await world.addMaster('m1', ['dev']);
-  write = writeEstate(world.api);
+  write = createEstateWriter(world.api);
   await write.collection('web');
   await write.minion('m1', 'web-1', ['web']);
   const { host, port } = world.stack.redis;
@@ -41,7 +41,7 @@ async function fetchValue(name: string, pillarenv = 'auto'): Promise<string> {
   const [, text = ''] = (await redis.blpop(bridgeReplyKey(master, id), 10)) ?? [];
   const { pillar } = parseValue(text) as ValueObject;
   assert.ok(pillar, text);
-  return orderedText((pillar as ValueObject)[name] ?? null);
+  return stringifyOrdered((pillar as ValueObject)[name] ?? null);
 }
 
 async function change(pid: string, action: string, body?: ValueObject): Promise<ValueObject> {
@@ -61,7 +61,7 @@ async function callBulkRoute(route: string, body?: string): Promise<string> {
 
 async function colonnade(args: string): Promise<string> {
   const { api, secrets } = world.stack;
-  const main = cliProgram();
+  const main = getCliPath();
   const env = { ...process.env, COLONNADE_URL: api.url, COLONNADE_TOKEN: secrets.adminToken };
   return (await promisify(execFile)(process.execPath, [main, ...args.split(' ')], { env })).stdout;
 }
@@ -95,7 +95,7 @@ test('a secret keeps its order when it is moved, restored, exported, imported an
   await change(pid, 'replace', { value: 'other' });
   await callBulkRoute('/import?replace_secrets=true', exported);
   assert.equal(await fetchValue('sealed'), VALUE);
-  assert.equal(orderedText((await change(pid, 'unseal')).value ?? null), VALUE);
+  assert.equal(stringifyOrdered((await change(pid, 'unseal')).value ?? null), VALUE);
 });
 
 test('mappings are merged across scopes when the merge options say so', async () => {
@@ -116,13 +116,13 @@ test('mappings are merged across scopes when the merge options say so', async ()
 
   const changes = [{ op: 'set', ...MINION_TARGET, name: 'nginx', value: { user: 'app' } }];
   assert.equal(
-    orderedText((await explainKey('nginx', { changes })).value ?? null),
+    stringifyOrdered((await explainKey('nginx', { changes })).value ?? null),
     merged.replace('www', 'app'),
   );
   const { clock } = await write.update(options.pid, { nginx: 'deep' });
   await write.update(web.pid, { key: 'hidden' });
   assert.equal(
-    orderedText((await explainKey('nginx', { at: BigInt(Number(clock) - 1) })).value ?? null),
+    stringifyOrdered((await explainKey('nginx', { at: BigInt(Number(clock) - 1) })).value ?? null),
     merged,
   );
 
@@ -131,7 +131,7 @@ test('mappings are merged across scopes when the merge options say so', async ()
   assert.equal(await fetchValue('nginx'), '{"user":"app","ports":[80],"key":"hidden"}');
   const secret = await explainKey('nginx');
   assert.deepEqual([secret.is_secret, secret.value], [true, '*******']);
-  assert.doesNotMatch(orderedText(secret), /hidden|"key"|\$enc/u);
+  assert.doesNotMatch(stringifyOrdered(secret), /hidden|"key"|\$enc/u);
 });
 
 test('a default strategy merges every other mapping, and explain agrees', async () => {
@@ -141,7 +141,7 @@ test('a default strategy merges every other mapping, and explain agrees', async 
   assert.equal(await fetchValue('agent'), '{"tls":true}');
   await write.update(pid, { '*': { default: 'deep' } });
   assert.equal(await fetchValue('agent'), '{"port":1,"tls":true}');
-  assert.equal(orderedText((await explainKey('agent')).value ?? null), '{"port":1,"tls":true}');
+  assert.equal(stringifyOrdered((await explainKey('agent')).value ?? null), '{"port":1,"tls":true}');
   for (const invalid of ['{"*":{"default":"recurse"}}', '{"agent":{"default":"deep"}}', '{"*":{}}'])
     await assert.rejects(write.update(pid, parseValue(invalid)), /one of whole, deep/u);
   await colonnade(`pillar delete ${pid} --yes`);

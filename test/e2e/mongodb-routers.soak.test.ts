@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { startChild } from '@colonnade/embedded/servers';
 import { MongoClient } from 'mongodb';
 import { watchMembers } from '../../packages/estate-store/src/mongo/members.ts';
-import { freePort } from '../support/free-port.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { findMongod, startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
@@ -15,7 +15,7 @@ test('routers are recognized, even one that has never answered', {
 }, async () => {
   await using resources = new AsyncDisposableStack();
   const config = new URL(resources.use(await startReplicaSet({ members: 1, flags: ['--configsvr'] })).url);
-  const [upPort, downPort] = [await freePort(), await freePort()];
+  const [upPort, downPort] = [await findFreePort(), await findFreePort()];
   const configdb = `${config.searchParams.get('replicaSet')}/${config.host}`;
   const router = await startChild({
     command: path.join(path.dirname(await findMongod()), 'mongos'),

@@ -3,17 +3,17 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
-import { orderedText, parseValue, toPlain, type Value } from '@colonnade/value';
+import { parseValue, stringifyOrdered, toPlain, type Value } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
 import {
+  buildStoreEnv,
+  generateDatabaseName,
   mongoForTests,
-  nameDatabase,
   skipWithoutMongo,
   skipWithoutMongod,
-  storeEnv,
 } from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const root = { tgt_type: 'root' };
@@ -35,10 +35,10 @@ describe('the full stack on MongoDB', () => {
     skip: skipOwnServer,
   }, async () => {
     await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8' });
-    const env = storeEnv(mongo, nameDatabase());
-    await using stack = await stackForTests({ mergers: 2, env });
+    const env = buildStoreEnv(mongo, generateDatabaseName());
+    await using stack = await startTestStack({ mergers: 2, env });
     const bridge = stack.bridge(await stack.addMaster('m1'));
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     await write.minion('m1', 'web', []);
     const counter = await write.pillar(root, 'counter', -1n);
     const minionTarget = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
@@ -67,11 +67,15 @@ describe('the full stack on MongoDB', () => {
     skip,
   }, async () => {
     await using mongo = await mongoForTests();
-    const env = { ...storeEnv(mongo, mongo.freshDatabase()), KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };
-    await using stack = await stackForTests({ env });
+    const env = {
+      ...buildStoreEnv(mongo, mongo.freshDatabase()),
+      KMS_KEY_PREPUBLISH_S: '1',
+      REWRAP_RUN_MS: '0',
+    };
+    await using stack = await startTestStack({ env });
     const { api } = stack;
     const bridge = stack.bridge(await stack.addMaster('m1'));
-    const write = writeEstate(api);
+    const write = createEstateWriter(api);
     await write.minion('m1', 'web', []);
     const [keptPillar, deletedPillar] = [
       await write.pillar(root, 'kept', 'first', true),
@@ -122,11 +126,11 @@ describe('the full stack on MongoDB', () => {
   }, async () => {
     await using mongo = await mongoForTests();
     const fastSettings = { KMS_KEY_PREPUBLISH_S: '1', GENERATION_DEBOUNCE_MS: '50' };
-    await using world = await stackForTests({
-      env: { ...storeEnv(mongo, mongo.freshDatabase()), ...fastSettings },
+    await using world = await startTestStack({
+      env: { ...buildStoreEnv(mongo, mongo.freshDatabase()), ...fastSettings },
     });
     const { api } = world;
-    const [bridge, write] = [world.bridge(await world.addMaster('m1')), writeEstate(api)];
+    const [bridge, write] = [world.bridge(await world.addMaster('m1')), createEstateWriter(api)];
     const change = async (method: 'PUT' | 'POST', url: string, action: string, body: Value) =>
       api.call(method, url + action, body, {
         'if-match': (await api.call('GET', url)).headers.get('etag') ?? '',
@@ -134,7 +138,7 @@ describe('the full stack on MongoDB', () => {
     const waitUntilServed = (text: string) =>
       waitFor(text, async () => {
         const reply = await requestPillar(bridge);
-        return reply.ok && orderedText(reply.pillar).includes(text);
+        return reply.ok && stringifyOrdered(reply.pillar).includes(text);
       });
     await write.collection('all');
     await write.minion('m1', 'web', ['all']);
@@ -174,9 +178,9 @@ describe('the full stack on MongoDB', () => {
   }, async () => {
     await using mongo = await mongoForTests();
     const database = mongo.freshDatabase();
-    await using stack = await stackForTests({ env: { ...storeEnv(mongo, database), CACHE: 'off' } });
+    await using stack = await startTestStack({ env: { ...buildStoreEnv(mongo, database), CACHE: 'off' } });
     const bridge = stack.bridge(await stack.addMaster('m1'));
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     await write.minion('m1', 'web', []);
     await write.pillar(root, 'ours', 1n);
     assert.deepEqual(await fetchMerged(bridge), { ours: 1 });

@@ -6,8 +6,8 @@ import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
 import { fromPlain, type Value } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { findTraces, searchFolder } from '../support/search-traces.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { findSecretLeaks, scanFolderForSecrets } from '../support/search-traces.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const SECRETS = [
   'plaintext-of-the-first-secret',
@@ -23,7 +23,7 @@ describe('the plaintext of a secret', () => {
 
   before(async () => {
     tempPath = await mkdtemp(path.join(tmpdir(), 'colonnade-tmp-'));
-    stack = await stackForTests({ mergers: 2, env: { LOG_LEVEL: 'trace', TMPDIR: tempPath } });
+    stack = await startTestStack({ mergers: 2, env: { LOG_LEVEL: 'trace', TMPDIR: tempPath } });
     bridge = stack.bridge(await stack.addMaster('m1'));
   });
   after(async () => {
@@ -42,7 +42,7 @@ describe('the plaintext of a secret', () => {
     ] as const) {
       const response = await api.call(method, route, body);
       outputs.push(
-        ...findTraces(
+        ...findSecretLeaks(
           `${method} ${route}`,
           Buffer.from(JSON.stringify(response.value, stringifyBigint)),
           SECRETS,
@@ -55,11 +55,11 @@ describe('the plaintext of a secret', () => {
       ...stack.stack.mergers.map((merger) => merger.url),
     ]) {
       const metrics = await (await fetch(`${url}/metrics`)).text();
-      outputs.push(...findTraces(`${url}/metrics`, Buffer.from(metrics), SECRETS));
+      outputs.push(...findSecretLeaks(`${url}/metrics`, Buffer.from(metrics), SECRETS));
     }
     outputs.push(...(await searchRedis(stack)));
-    const disk = await searchFolder(stack.stack.dir, SECRETS);
-    const temp = await searchFolder(tempPath, SECRETS);
+    const disk = await scanFolderForSecrets(stack.stack.dir, SECRETS);
+    const temp = await scanFolderForSecrets(tempPath, SECRETS);
     assert.ok(disk.files > 15, `only ${disk.files} files were searched`);
     assert.deepEqual([...outputs, ...disk.traces, ...temp.traces], []);
   });
@@ -74,7 +74,7 @@ describe('the plaintext of a secret', () => {
       Buffer.from(secret).toString('hex'),
     ];
     for (const form of forms)
-      assert.equal(findTraces('here', Buffer.from(`before ${form} after`), [secret]).length, 1, form);
+      assert.equal(findSecretLeaks('here', Buffer.from(`before ${form} after`), [secret]).length, 1, form);
   });
 });
 
@@ -84,7 +84,7 @@ function stringifyBigint(_: string, value: unknown): unknown {
 
 /** Encrypts, merges, reveals, replaces and deletes the secrets, as normal use would. */
 async function useSecrets({ api, stack }: TestStack, bridge: BridgeClient): Promise<void> {
-  const write = writeEstate(api);
+  const write = createEstateWriter(api);
   await write.minion('m1', 'web', []);
   const values: Value[] = [
     SECRETS[0] as string,
@@ -124,7 +124,7 @@ async function provokeErrors({ api, stack }: TestStack, bridge: BridgeClient): P
     const response = await api.send(method, route, body);
     assert.ok(response.status >= 400 && response.status < 500, `${method} ${route}: ${response.status}`);
     assert.deepEqual(
-      findTraces(route, Buffer.from(JSON.stringify(response.value, stringifyBigint)), SECRETS),
+      findSecretLeaks(route, Buffer.from(JSON.stringify(response.value, stringifyBigint)), SECRETS),
       [],
     );
   }
@@ -134,11 +134,11 @@ async function provokeErrors({ api, stack }: TestStack, bridge: BridgeClient): P
     body: `{"name":"x","value":"${secret}" oops`,
   });
   assert.equal(broken.status, 400);
-  assert.deepEqual(findTraces('syntax error', Buffer.from(await broken.text()), SECRETS), []);
+  assert.deepEqual(findSecretLeaks('syntax error', Buffer.from(await broken.text()), SECRETS), []);
   await stack.kms.kill('SIGKILL');
   const failed = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
   assert.ok(!failed.ok);
-  assert.deepEqual(findTraces('bridge error', Buffer.from(failed.error.message), SECRETS), []);
+  assert.deepEqual(findSecretLeaks('bridge error', Buffer.from(failed.error.message), SECRETS), []);
   await api.send('POST', '/pillars', fromPlain({ ...minion, name: 'y', value: secret, is_secret: true }));
   await stack.kms.restart();
 }
@@ -150,10 +150,10 @@ async function searchRedis({ stack }: TestStack): Promise<string[]> {
   try {
     const traces: string[] = [];
     for (const key of await admin.keys('*')) {
-      traces.push(...findTraces(`redis ${key}`, await readKey(admin, key), SECRETS));
+      traces.push(...findSecretLeaks(`redis ${key}`, await readKey(admin, key), SECRETS));
     }
     const slow = JSON.stringify(await admin.call('SLOWLOG', 'GET', '100'));
-    return [...traces, ...findTraces('redis slowlog', Buffer.from(slow), SECRETS)];
+    return [...traces, ...findSecretLeaks('redis slowlog', Buffer.from(slow), SECRETS)];
   } finally {
     admin.disconnect();
   }

@@ -4,13 +4,13 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { keepRunning, loadSample } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 describe('a single-host installation', () => {
   let stack: TestStack;
   before(async () => {
-    stack = await stackForTests();
+    stack = await startTestStack();
   });
   after(async () => stack[Symbol.asyncDispose]());
 
@@ -40,7 +40,7 @@ describe('a single-host installation', () => {
     const list = () => stack.api.call('POST', '/pillars/list', {});
     const { items } = toPlain((await list()).value ?? null) as { items: { pid: string; name: string }[] };
     const motd = items.find(({ name }) => name === 'motd');
-    await writeEstate(stack.api).remove(motd?.pid ?? '');
+    await createEstateWriter(stack.api).remove(motd?.pid ?? '');
     await loadSample(stack.api, stack.stack.redis, folder);
     const after = toPlain((await list()).value ?? null) as { items: { pid: string }[] };
     assert.equal(after.items.length, items.length - 1);

@@ -1,12 +1,12 @@
 import { after, describe } from 'node:test';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../support/mongo.ts';
 import { testOutlines } from './outlines-suite.ts';
 
 describe('outlines on MongoDB', { skip: await skipWithoutMongo() }, () => {
   const resources = new AsyncDisposableStack();
   testOutlines(async () => {
     const mongo = resources.use(await mongoForTests());
-    return storeEnv(mongo, mongo.freshDatabase());
+    return buildStoreEnv(mongo, mongo.freshDatabase());
   });
   after(() => resources.disposeAsync());
 });

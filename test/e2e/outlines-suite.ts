@@ -3,28 +3,28 @@ import { X509Certificate } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import type { ApiAnswer, ApiClient, BridgeClient } from '@colonnade/embedded';
+import type { ApiClient, ApiClientResponse, BridgeClient } from '@colonnade/embedded';
 import { createApiClient } from '@colonnade/embedded';
 import {
   asOutlineYaml,
   fromPlain,
-  orderedText,
-  readTyped,
+  parseUserInput,
+  stringifyOrdered,
   toPlain,
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { searchFolder } from '../support/search-traces.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { scanFolderForSecrets } from '../support/search-traces.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';
 
 const ROOT = { tgt_type: 'root' };
 const DB = { tgt_type: 'collection', collection_id: 'db' };
 const toMinionTarget = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
-const yaml = (text: string) => readTyped(text, asOutlineYaml).value;
+const yaml = (text: string) => parseUserInput(text, asOutlineYaml).value;
 // biome-ignore lint/suspicious/noExplicitAny: tests read answers freely
-const toPlainBody = ({ value }: Pick<ApiAnswer, 'value'>) => toPlain(value ?? null) as any;
+const toPlainBody = ({ value }: Pick<ApiClientResponse, 'value'>) => toPlain(value ?? null) as any;
 
 /**
  * Tests secret fields and references from the API through to a Salt master's reply, on the store that `getEnv`
@@ -34,12 +34,12 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
   let world: TestStack;
   let bridge: BridgeClient;
   let editor: ApiClient;
-  let write: ReturnType<typeof writeEstate>;
+  let write: ReturnType<typeof createEstateWriter>;
 
   before(async () => {
-    world = await stackForTests({ env: await getEnv() });
+    world = await startTestStack({ env: await getEnv() });
     bridge = world.bridge(await world.addMaster('m1'));
-    write = writeEstate(world.api);
+    write = createEstateWriter(world.api);
     await write.collection('db');
     for (const id of ['db-1.example', 'db-2.example']) await write.minion('m1', id, ['db']);
     const response = await world.api.call('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
@@ -70,7 +70,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
   }
   const put = (pid: string, outline: Value, client?: ApiClient) =>
     change('PUT', pid, '/outline', { outline }, client);
-  function assertResponse(response: ApiAnswer, status: number, detail?: RegExp): void {
+  function assertResponse(response: ApiClientResponse, status: number, detail?: RegExp): void {
     assert.equal(response.status, status, JSON.stringify(toPlainBody(response)));
     if (detail !== undefined) assert.match(toPlainBody(response).detail, detail);
   }
@@ -134,7 +134,10 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     const countMatches = async (text: string) =>
       toPlainBody(await world.api.call('POST', '/pillars/search', { value: text })).items.length;
     assert.deepEqual([await countMatches('"name":"b"'), await countMatches('A256GCM')], [1, 0]);
-    assert.deepEqual((await searchFolder(world.stack.dir, ['first-admin-text', 'text-of-a'])).traces, []);
+    assert.deepEqual(
+      (await scanFolderForSecrets(world.stack.dir, ['first-admin-text', 'text-of-a'])).traces,
+      [],
+    );
   });
 
   test('adding a first reference keeps the history, and a sealed field leaves no trace in the history or with hooks', async () => {
@@ -146,7 +149,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     assertResponse(await put(pid, yaml('password: was-plain-at-first\nfrom: !ref colonnade:minion')), 200);
     assert.deepEqual(await listPurgedFlags(), [false, false]);
     const folder = path.join(world.stack.dir, 'hooks', 'share');
-    const findTracesInShare = async () => (await searchFolder(folder, ['was-plain-at-first'])).traces;
+    const findTracesInShare = async () => (await scanFolderForSecrets(folder, ['was-plain-at-first'])).traces;
     await waitFor('the hooks to have the plain field', async () => (await findTracesInShare()).length > 0, {
       limitMs: 60_000,
       everyMs: 200,
@@ -230,7 +233,7 @@ export function testOutlines(getEnv: () => Promise<Record<string, string>>): voi
     assert.match(marked.error.message, /update this master's Colonnade module/u);
     assert.deepEqual(marked.marked?.names, ['redis']);
     assert.equal(
-      orderedText((marked.marked.pillar as ValueObject).redis ?? null),
+      stringifyOrdered((marked.marked.pillar as ValueObject).redis ?? null),
       '{"!int 6379":{"!binary":"i/8AAQ=="}}',
     );
     await write.remove(typed.pid);

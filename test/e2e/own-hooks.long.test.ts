@@ -3,8 +3,8 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { startWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
-import { stackForTests, type TestStack } from '../support/stack.ts';
+import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
+import { startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -15,12 +15,12 @@ const BACKLOG = 100;
 describe('hooks for real key and audit events', () => {
   const resources = new AsyncDisposableStack();
   let world: TestStack;
-  let webhook: Awaited<ReturnType<typeof startWebhook>>;
+  let webhook: Awaited<ReturnType<typeof startFakeWebhook>>;
   let outputFile: string;
   before(async () => {
     const dir = resources.use(await tempDir('own-hooks')).path;
     outputFile = path.join(dir, 'out');
-    webhook = resources.use(await startWebhook());
+    webhook = resources.use(await startFakeWebhook());
     const auditWebhookFile = await writeKubeconfig(dir, { server: webhook.url });
     // Install the hooks before startup, because an alert that no hook saw is not repeated for two minutes.
     const hooksDir = path.join(dir, 'hooks.d');
@@ -42,7 +42,7 @@ describe('hooks for real key and audit events', () => {
         AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '50',
       };
     };
-    world = resources.use(await stackForTests({ env, auditWebhookFile }));
+    world = resources.use(await startTestStack({ env, auditWebhookFile }));
   });
   after(() => resources.disposeAsync());
   const readHookRuns = async () =>

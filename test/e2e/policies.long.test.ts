@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import type { Explained } from '@colonnade/contracts';
+import type { ExplainResponse } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { fromPlain, orderedText, toPlain } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { fromPlain, stringifyOrdered, toPlain } from '@colonnade/value';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const ROOT = { tgt_type: 'root' };
@@ -18,15 +18,15 @@ const SSHD = {
 
 let world: TestStack;
 const put = (name: string, value: unknown, isSecret = false) =>
-  writeEstate(world.api).pillar(ROOT, name, fromPlain(value), isSecret);
-async function callApi<T = Explained>(method: 'GET' | 'POST', url: string, body?: object): Promise<T> {
+  createEstateWriter(world.api).pillar(ROOT, name, fromPlain(value), isSecret);
+async function callApi<T = ExplainResponse>(method: 'GET' | 'POST', url: string, body?: object): Promise<T> {
   return toPlain((await world.api.call(method, url, body && fromPlain(body))).value ?? null) as T;
 }
 
 before(async () => {
-  world = await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } });
+  world = await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } });
   await world.addMaster('live');
-  await writeEstate(world.api).minion('live', 'web-1', []);
+  await createEstateWriter(world.api).minion('live', 'web-1', []);
   await put('technique/sshd/1', SSHD);
   await put('directive/open', { technique: 'sshd/1', parameters: { port: 22 } });
   await put('rule/base', { directives: ['open', 'strict'] });
@@ -54,7 +54,7 @@ test('a refused write names the invalid field', async () => {
   const invalidDirective = { technique: 'sshd/1', parameters: { port: 'ssh' } };
   await assert.rejects(put('directive/wrong', invalidDirective), /port must be integer/);
   const { pid } = await put('directive/right', { technique: 'sshd/1' });
-  await assert.rejects(writeEstate(world.api).update(pid, invalidDirective), /port must be integer/);
+  await assert.rejects(createEstateWriter(world.api).update(pid, invalidDirective), /port must be integer/);
   const load = (name: string, value: unknown) =>
     world.api.call('POST', '/import?format=json', fromPlain({ kind: 'pillar', ...ROOT, name, value }), {
       'content-type': 'application/x-ndjson',
@@ -68,7 +68,7 @@ test('a refused write names the invalid field', async () => {
 
 test('an editor can write rules, but not techniques', async () => {
   const { token } = await callApi<{ token: string }>('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
-  const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
+  const { pillar } = createEstateWriter(createApiClient(world.stack.api.url, token));
   await pillar(ROOT, 'rule/empty', { directives: [] });
   await assert.rejects(pillar(ROOT, 'technique/own/1', SSHD), { code: 'forbidden' });
 });
@@ -76,18 +76,18 @@ test('an editor can write rules, but not techniques', async () => {
 test('a token with a name prefix can write only the rules with that prefix', async () => {
   const scoped_roles = [{ role: 'editor', name_prefixes: ['rule/web-'] }];
   const { token } = await callApi<{ token: string }>('POST', '/tokens', { sub: 'web', scoped_roles });
-  const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
+  const { pillar } = createEstateWriter(createApiClient(world.stack.api.url, token));
   await pillar(ROOT, 'rule/web-shop', { directives: [] });
   await assert.rejects(pillar(ROOT, 'rule/db-shop', { directives: [] }), { code: 'forbidden' });
   await assert.rejects(pillar(ROOT, 'directive/web-shop', { technique: 'sshd/1' }), { code: 'forbidden' });
 });
 
 test('a master with serve: generation gets only what the hooks accepted', async () => {
-  const estate = writeEstate(world.api);
+  const estate = createEstateWriter(world.api);
   const bridge = world.bridge(await world.addMaster('held'));
   const fetchServed = async (minionId = 'web-1', pillarenv = 'auto') => {
     const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 20_000 });
-    return reply.ok ? orderedText(reply.pillar) : reply.error.code;
+    return reply.ok ? stringifyOrdered(reply.pillar) : reply.error.code;
   };
   const change = async (method: 'PUT' | 'POST', url: string, action: string, body: object) => {
     const etag = (await world.api.call('GET', url)).headers.get('etag') ?? '';

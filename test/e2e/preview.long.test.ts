@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { Explanation } from '@colonnade/contracts';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const SECRET = 'correct horse battery staple';
 const MINION = { master: 'm1', minion_id: 'web' };
@@ -26,9 +26,9 @@ describe('a preview matches the result of saving the same changes', () => {
     }));
 
   before(async () => {
-    stack = await stackForTests();
+    stack = await startTestStack();
     await stack.addMaster('m1');
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     await write.collection('eu');
     await write.collection('web', 'eu');
     await write.minion('m1', 'web', ['eu']);
@@ -55,7 +55,7 @@ describe('a preview matches the result of saving the same changes', () => {
     assert.deepEqual(previewed.keys.find(({ name }) => name === 'motd')?.winner.pid, motd.pid);
     assert.deepEqual(comparableKeys(await explain()), before, 'nothing was saved');
 
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     const etag = String((await send('GET', `/pillars/${motd.pid}`)).etag);
     const value = fromPlain({ value: changes[0] && 'value' in changes[0] ? changes[0].value : null });
     await stack.api.call('PUT', `/pillars/${motd.pid}`, value, { 'if-match': etag });

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
 import { type Value, valuesEqual } from '@colonnade/value';
-import { generatedCases } from '../support/generated-cases.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { getCaseCount } from '../support/generated-cases.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
-const PAIRS = generatedCases(1000, 100);
+const PAIRS = getCaseCount(1000, 100);
 const root = { tgt_type: 'root' };
 
 describe('a merge that starts after a write was acknowledged returns that write, on every merger', () => {
@@ -14,7 +14,7 @@ describe('a merge that starts after a write was acknowledged returns that write,
   let staleCount = 0;
 
   before(async () => {
-    stack = await stackForTests({ mergers: 2 });
+    stack = await startTestStack({ mergers: 2 });
     bridge = stack.bridge(await stack.addMaster('m1'));
   });
   after(async () => stack[Symbol.asyncDispose]());
@@ -32,7 +32,7 @@ describe('a merge that starts after a write was acknowledged returns that write,
   }
 
   test(`${PAIRS} writes of all kinds, each followed by merges`, async () => {
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     const collections = ['c0', 'c1', 'c2', 'c3'];
     for (const id of collections) {
       await write.collection(id);

@@ -1,15 +1,15 @@
 import { createSecretKey } from 'node:crypto';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
-import { type Kek, type Keys, openValue, rewrapDek } from '@colonnade/keyring';
+import { type Kek, type KekProvider, openValue, rewrapDek } from '@colonnade/keyring';
 import { holdLease } from '../../packages/service-kit/src/jobs/index.ts';
-import { aadOf } from '../../services/crypto-kms/src/context.ts';
+import { buildAad } from '../../services/crypto-kms/src/context.ts';
 import { rewrapAll } from '../../services/pillar-api/src/secrets/rewrap/run.ts';
 
 export const [OLD_KID, NEW_KID] = ['pillars-v1', 'pillars-v2'] as const;
 
 /** Returns the keys of a KMS that encrypts with the new version. With `all`, the old version can still decrypt. */
-export function rewrapKeys(hex: readonly string[], knownVersions: 'all' | 'new' = 'all'): Keys {
+export function createRewrapKeys(hex: readonly string[], knownVersions: 'all' | 'new' = 'all'): KekProvider {
   const keks = [OLD_KID, NEW_KID].map(
     (kid, i): Kek => ({ kid, key: createSecretKey(Buffer.from(hex[i] ?? '', 'hex')) }),
   );
@@ -23,7 +23,7 @@ export function rewrapKeys(hex: readonly string[], knownVersions: 'all' | 'new' 
 }
 
 /** Does what pillar-api does from a rotation until the old key is closed, with the KMS in the same process. */
-export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<void> {
+export async function rewrapAndClose(store: EstateStore, keys: KekProvider): Promise<void> {
   const now = Date.now();
   const progress: RewrapProgress = {
     key: 'pillars',
@@ -43,13 +43,13 @@ export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<vo
     kms: {
       rewrap: async ({ items }) => ({
         items: items.map(({ context, ...wrapping }) =>
-          toItemResult(() => rewrapDek(keys, aadOf(context), wrapping)),
+          toItemResult(() => rewrapDek(keys, buildAad(context), wrapping)),
         ),
       }),
       check: async ({ items }) => ({
         items: items.map(({ context, enc }) =>
           toItemResult(() => {
-            openValue(keys, aadOf(context), enc);
+            openValue(keys, buildAad(context), enc);
             return {};
           }),
         ),

@@ -12,11 +12,11 @@ import {
   openSqliteReader,
   openSqliteStore,
 } from '@colonnade/estate-store';
-import { type Keys, openValue, sealValue } from '@colonnade/keyring';
+import { type KekProvider, openValue, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
-import { type DeathOrder, killAtEachStep, runKillable } from '../support/die-at.ts';
+import { type KillPoint, killAtEachStep, runKillable } from '../support/die-at.ts';
 import { tempDir } from '../support/temp.ts';
-import { NEW_KID, OLD_KID, rewrapAndClose, rewrapKeys } from './rewrap-parts.ts';
+import { createRewrapKeys, NEW_KID, OLD_KID, rewrapAndClose } from './rewrap-parts.ts';
 
 const program = fileURLToPath(new URL('./fixtures/rewrap-act.ts', import.meta.url));
 /** Enough pillars for more than one step of the rewrap, some of them with history. */
@@ -25,8 +25,8 @@ const PILLARS_WITH_HISTORY = 40;
 const MIN_COMMITS = 6;
 
 const HEX = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];
-const KEYS = rewrapKeys(HEX);
-const OLD_KEYS: Keys = { ...KEYS, active: () => KEYS.find(OLD_KID) ?? assert.fail() };
+const KEYS = createRewrapKeys(HEX);
+const OLD_KEYS: KekProvider = { ...KEYS, active: () => KEYS.find(OLD_KID) ?? assert.fail() };
 const buildAad = (name: string) => pillarAad({ ...rootTarget, name });
 const seal = (name: string, text: string) => encodeTree(zEnc, sealValue(OLD_KEYS, buildAad(name), text));
 
@@ -45,7 +45,7 @@ async function fill(store: EstateStore): Promise<void> {
 }
 
 /** Reads the secrets as a merge would. Every one must decrypt, regardless of concurrent work. */
-async function mergeOnce(reader: EstateReader, keys: Keys): Promise<{ name: string; tick: number }[]> {
+async function mergeOnce(reader: EstateReader, keys: KekProvider): Promise<{ name: string; tick: number }[]> {
   const emptyQuery = { since: undefined, collections: false, masters: [], minions: [] };
   const { scopes } = await reader.snapshot({ ...emptyQuery, scopes: [rootTarget.pillarenv] });
   const rows = scopes.get(rootTarget.pillarenv) ?? [];
@@ -57,7 +57,7 @@ async function mergeOnce(reader: EstateReader, keys: Keys): Promise<{ name: stri
   });
 }
 
-async function decryptHistory(store: EstateStore, keys: Keys): Promise<Value[]> {
+async function decryptHistory(store: EstateStore, keys: KekProvider): Promise<Value[]> {
   const plaintexts: Value[] = [];
   for (let i = 0; i < PILLARS_WITH_HISTORY; i++)
     for (const { value, name } of await store.listVersions(`s${i}`))
@@ -79,7 +79,7 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
     `second of s${i}`,
   ]).flat();
 
-  async function dieAt(step: number, when: DeathOrder['when']): Promise<boolean> {
+  async function dieAt(step: number, when: KillPoint['when']): Promise<boolean> {
     const folder = path.join(dir.path, `${when}-${step}`);
     await cp(templateDir, folder, { recursive: true });
     const file = path.join(folder, 'estate.sqlite');
@@ -101,7 +101,7 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
     assert.deepEqual(await mergeOnce(merger, KEYS), ticks, `${when} ${step}: no pillar has changed`);
     assert.deepEqual(await decryptHistory(store, KEYS), expectedHistory);
     await rewrapAndClose(store, KEYS);
-    const newKeyOnly = rewrapKeys(HEX, 'new');
+    const newKeyOnly = createRewrapKeys(HEX, 'new');
     assert.deepEqual(await mergeOnce(merger, newKeyOnly), ticks);
     assert.deepEqual(await decryptHistory(store, newKeyOnly), expectedHistory);
     assert.deepEqual([...(await store.countKeyUse()).keys()], [NEW_KID]);

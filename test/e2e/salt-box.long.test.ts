@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import type { BridgeClient } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const resolveRepoFile = (path: string) => new URL(`../../${path}`, import.meta.url);
 const readRepoFile = (path: string) => readFileSync(resolveRepoFile(path), 'utf8');
@@ -70,9 +70,9 @@ describe('requests from a Salt.Box client', () => {
   };
 
   before(async () => {
-    stack = await stackForTests();
+    stack = await startTestStack();
     bridge = stack.bridge(await stack.addMaster('m1'));
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     await write.collection('eu');
     await write.collection('web', 'eu');
     await write.minion('m1', 'web', ['web']);

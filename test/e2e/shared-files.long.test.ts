@@ -3,8 +3,8 @@ import { after, before, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
-import { enrolMaster, provisionSharedFiles } from '../support/shared-files.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { enrollMaster, provisionSharedFiles } from '../support/shared-files.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const MAC = '0'.repeat(64);
@@ -40,12 +40,12 @@ async function share(name: string, overrides = {}) {
 
 async function addMaster(id: string): Promise<ApiClient> {
   await world.addMaster(id);
-  for (const minion of ['a', 'b']) await writeEstate(world.api).minion(id, minion, []);
-  return createApiClient(world.stack.api.url, await enrolMaster(world, id));
+  for (const minion of ['a', 'b']) await createEstateWriter(world.api).minion(id, minion, []);
+  return createApiClient(world.stack.api.url, await enrollMaster(world, id));
 }
 
 before(async () => {
-  world = await stackForTests({ env: { KMS_KEY_PREPUBLISH_S: '1' } });
+  world = await startTestStack({ env: { KMS_KEY_PREPUBLISH_S: '1' } });
   [east, west] = [await addMaster('east'), await addMaster('west')];
   await assert.rejects(begin('early'), /SHARED_FILES_MAX_MIB/);
   await provisionSharedFiles(world, 2);

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { type Bus, connectBus } from '@colonnade/bus';
 import {
   type BusUser,
-  estateListTouched,
+  estateListAffected,
   kmsListKeys,
   kmsOpenForMerger,
   mergerCompile,
@@ -19,7 +19,7 @@ import { type ApiClient, createApiClient, type MasterCredentials } from '@colonn
 import { openSqliteReader } from '@colonnade/estate-store';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 
 const root = { tgt_type: 'root' };
 const vault = { tgt_type: 'collection', collection_id: 'vault' };
@@ -42,10 +42,10 @@ describe('an attacker with', () => {
   const createdPillars = new Map<string, CreatedPillar>();
   const resources = new AsyncDisposableStack();
   before(async () => {
-    stack = resources.use(await stackForTests());
+    stack = resources.use(await startTestStack());
     m1 = await stack.addMaster('m1');
     await stack.addMaster('m2');
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     await write.collection('vault');
     await write.minion('m1', 'web', []);
     await write.minion('m2', 'db', ['vault']);
@@ -81,7 +81,7 @@ describe('an attacker with', () => {
     assert.ok(items.every(({ ok }) => ok) && text.includes(PLAIN) && text.includes('$enc'));
     assert.deepEqual(findLeakedSecrets(text), []);
     const touchedReply = await bus.request(
-      estateListTouched,
+      estateListAffected,
       { touched: { kind: 'all' }, limit: 100 },
       call(),
     );
@@ -152,7 +152,7 @@ describe('an attacker with', () => {
 
   test('a store backup sees names, encrypted secrets, token hashes, and whatever was plain at the time', async () => {
     const adminToken = stack.stack.secrets.adminToken;
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     const { pid } = await write.pillar(root, 'late', 'plain when the backup was made');
     const copy = path.join(stack.stack.dir, 'stolen.db');
     backUp(stack.stack.storePath, copy);
@@ -205,7 +205,7 @@ describe('an attacker with', () => {
       return findLeakedSecrets(stringify(reply.pillar));
     };
     assert.deepEqual(await fetchMerged(), ['everybodys', 'webs']);
-    await writeEstate(editor).minion('m1', 'web', ['vault']);
+    await createEstateWriter(editor).minion('m1', 'web', ['vault']);
     assert.deepEqual(await fetchMerged(), ['everybodys', 'webs', 'vaults']);
     for (const { pid } of createdPillars.values())
       assert.equal((await editor.send('POST', `/pillars/${pid}/reveal`)).status, 403);

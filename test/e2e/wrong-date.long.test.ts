@@ -6,9 +6,9 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import {
-  admitMaster,
   connectBridge,
   createApiClient,
+  createMasterRedisUser,
   type MasterCredentials,
   registerMaster,
   type Stack,
@@ -16,7 +16,7 @@ import {
 } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { createFaultyHost, type FaultyHost } from '../support/faulty-host.ts';
-import { watchHealth } from '../support/health.ts';
+import { createHealthClient } from '../support/health.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -37,7 +37,7 @@ let master: MasterCredentials;
 const pids = new Map<string, string>();
 
 const api = () => createApiClient(stack.api.url, stack.secrets.adminToken);
-const health = () => watchHealth(stack.api.url, stack.secrets.adminToken);
+const health = () => createHealthClient(stack.api.url, stack.secrets.adminToken);
 const waitUntil = <T>(description: string, condition: () => T | Promise<T>) =>
   waitFor(description, condition, LONG_WAIT);
 const isNow = (time: string): boolean => Math.abs(Date.parse(time) - host.nowMs()) < HOUR_MS;
@@ -96,7 +96,7 @@ before(async () => {
   await restart();
   resources.defer(() => stack[Symbol.asyncDispose]());
   master = await registerMaster(api(), 'east', []);
-  await admitMaster(stack.redis, master);
+  await createMasterRedisUser(stack.redis, master);
   await send('POST', '/authorities', { name: 'internal', hosts: ['east/*'], names: ['shop.example'] });
   await addRecipe('tls', { type: 'certificate', ca: 'internal', names: ['shop.example'] });
   await addRecipe('daily', { type: 'password', every: '1d' });

@@ -6,23 +6,23 @@ import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { headers } from '@nats-io/transport-node';
 import { buildAsyncApi } from '../../packages/contracts/src/events/asyncapi.ts';
-import { schemaChecker } from '../support/api-documents.ts';
-import { stackForTests } from '../support/stack.ts';
+import { createSchemaChecker } from '../support/api-documents.ts';
+import { startTestStack } from '../support/stack.ts';
 import { eventually } from './patience.ts';
-import { outsideOf } from './world.ts';
+import { createExchangeTestClient } from './world.ts';
 
 const webhook = createServer().listen(0, '127.0.0.1');
 await once(webhook, 'listening');
 const origin = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`;
-const world = await stackForTests({ exchangePort: 0, env: { WEBHOOK_ORIGINS: origin } });
+const world = await startTestStack({ exchangePort: 0, env: { WEBHOOK_ORIGINS: origin } });
 after(async () => {
   await world[Symbol.asyncDispose]();
   webhook.close();
 });
-const { admin, register } = outsideOf(world.stack);
+const { admin, register } = createExchangeTestClient(world.stack);
 
 const document = buildAsyncApi() as { channels: Record<string, { address: string }> };
-const check = schemaChecker(document);
+const check = createSchemaChecker(document);
 const assertMatchesSchema = (channel: string, message: string, value: unknown, part = 'payload') =>
   check(['channels', channel, 'messages', message, part], value);
 const getChannelAddress = (channel: string) =>

@@ -8,28 +8,28 @@ import { promisify } from 'node:util';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { openShell } from '../../packages/cli/test/shell.ts';
-import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
-import { cliProgram } from '../support/bundles.ts';
+import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
 import { ensureVenv } from '../support/python.ts';
 import { soakTest } from '../support/soak-test.ts';
-import { stackForTests } from '../support/stack.ts';
-import { followPage } from '../support/transcript.ts';
+import { startTestStack } from '../support/stack.ts';
+import { runPageExamples } from '../support/transcript.ts';
 import { eventually } from './patience.ts';
-import { type Host, outsideOf } from './world.ts';
+import { createExchangeTestClient, type EnrolledHost } from './world.ts';
 
 const run = promisify(execFile);
 const resolveLocal = (file: string) => path.join(import.meta.dirname, file);
 const skip = skipWithoutGo();
 const python = await ensureVenv('events', ['nats-py==2.17.0', 'cloudevents==2.2.0']);
-const world = await stackForTests({
+const world = await startTestStack({
   exchangePort: 0,
   env: { DELIVERY_ATTEMPTS_S: Array(30).fill(4).join(), RELAY_LEASE_MS: '4000', EVENTS_PER_MINUTE: '100000' },
 });
 after(() => world[Symbol.asyncDispose]());
 const { stack } = world;
 const exchange = stack.exchange ?? assert.fail();
-const { admin, register } = outsideOf(stack);
+const { admin, register } = createExchangeTestClient(stack);
 const types = [{ type: 'order.placed' }];
 
 const page = await readFile(resolveLocal('../../docs/automation/events.md'), 'utf8');
@@ -37,7 +37,7 @@ const extractCode = (language: string) =>
   Array.from(page.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gmsu')), ([, block]) => block).join(
     '\n',
   );
-const CLI = cliProgram();
+const CLI = getCliPath();
 
 /** Builds one source file against the examples' modules. */
 async function buildExample(name: string, source?: string): Promise<string> {
@@ -48,9 +48,9 @@ async function buildExample(name: string, source?: string): Promise<string> {
 }
 
 test('the commands in docs/automation/events.md print what the page shows', async () => {
-  await using cli = await bundledCli(environmentOf(world));
+  await using cli = await createBundledCli(getStackEnv(world));
   await openShell(cli);
-  await followPage('automation/events.md', { cwd: stack.dir, env: cli.env });
+  await runPageExamples('automation/events.md', { cwd: stack.dir, env: cli.env });
 });
 
 test('each program in docs/automation/events.md receives what it published', { skip }, async () => {
@@ -88,7 +88,11 @@ soakTest('the example programs lose nothing when servers and subscribers are kil
     go: [await buildExample('publish')],
   };
   const goReceiver = [await buildExample('receive')];
-  const start = ([command = '', ...args]: readonly string[], { id, key }: Host, seen?: Set<string>) => {
+  const start = (
+    [command = '', ...args]: readonly string[],
+    { id, key }: EnrolledHost,
+    seen?: Set<string>,
+  ) => {
     const child = spawn(command, args, {
       env: { EXCHANGE: exchange.url, SERVICE: id, KEY: key },
       stdio: ['ignore', 'pipe', 'ignore'],
@@ -152,7 +156,7 @@ test('an exchange that lost its disk is refilled, and expired events are reporte
   await eventually('readiness without the exchange', async () => (await admin('GET /readyz')).status === 200);
   assert.match((await admin('GET /health')).text, /The exchange is unreachable/u);
   await assert.rejects(
-    run(process.execPath, [CLI, 'status', '--json'], { env: { ...environmentOf(world), HOME: stack.dir } }),
+    run(process.execPath, [CLI, 'status', '--json'], { env: { ...getStackEnv(world), HOME: stack.dir } }),
     { code: 8, stdout: /the exchange is down/u },
   );
   const authenticator = nkeyAuthenticator(Buffer.from(stack.secrets.busNkeys.provisioner.seed));

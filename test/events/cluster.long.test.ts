@@ -5,22 +5,22 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { jetstream } from '@nats-io/jetstream';
-import { authority, inDays } from '../../services/tls-rotator/test/pki.ts';
-import { cliProgram } from '../support/bundles.ts';
-import { makeAuthority } from '../support/certificates.ts';
+import { formatDaysFromNow, loadTestCa } from '../../services/tls-rotator/test/pki.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { createTestAuthority } from '../support/certificates.ts';
 import { startNatsCluster } from '../support/nats-cluster.ts';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { eventually } from './patience.ts';
-import { outsideOf } from './world.ts';
+import { createExchangeTestClient } from './world.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 
 /** Sets up the shipped configuration as docs/automation/events.md describes, with its files in `dir`. */
 async function configureExchange(dir: string) {
-  await promisify(execFile)(process.execPath, [cliProgram(), 'bus', 'exchange', '--dir', dir]);
-  const ca = authority(dir, await makeAuthority(dir, 'ca'));
-  const { certFile, keyFile } = ca.issue('exchange', { notAfter: inDays(2) });
+  await promisify(execFile)(process.execPath, [getCliPath(), 'bus', 'exchange', '--dir', dir]);
+  const ca = loadTestCa(dir, await createTestAuthority(dir, 'ca'));
+  const { certFile, keyFile } = ca.issue('exchange', { notAfter: formatDaysFromNow(2) });
   const accounts = await readFile(`${dir}/exchange-accounts.conf`, 'utf8');
   const configText = (await readFile(`${ROOT}/infra/nats/exchange.conf`, 'utf8'))
     .replace('include "exchange-accounts.conf"', () => accounts)
@@ -43,9 +43,9 @@ test('a three-server exchange with TLS loses nothing when its leader is killed, 
     EVENTS_PER_MINUTE: '100000',
     DELIVERY_ATTEMPTS_S: Array(30).fill(4).join(),
   };
-  const { stack } = resources.use(await stackForTests({ env }));
+  const { stack } = resources.use(await startTestStack({ env }));
   const servers = cluster.urls.split(',');
-  const { admin, register } = outsideOf(stack, { servers, tls: { caFile } });
+  const { admin, register } = createExchangeTestClient(stack, { servers, tls: { caFile } });
   const host = await register('shop', { types: [{ type: 'note' }], subscription: { events: ['shop:*'] } });
   const login = async () => resources.adopt(await host.login(), (connection) => connection.close());
   const publish = (ids: string[]) =>
@@ -62,7 +62,7 @@ test('a three-server exchange with TLS loses nothing when its leader is killed, 
     const info = await (await stream.consumers.get('INBOX_shop', 'shop')).info();
     return info.num_pending > 0 ? info.cluster?.leader : undefined;
   });
-  await assert.rejects(outsideOf(stack, { servers }).login('shop', host.key), /certificate/u);
+  await assert.rejects(createExchangeTestClient(stack, { servers }).login('shop', host.key), /certificate/u);
   await cluster.named(leader).kill('SIGKILL');
   await publish(ids.slice(100));
   assert.deepEqual(new Set((await host.receive(200)).map(({ id }) => id)), new Set(ids));

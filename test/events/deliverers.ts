@@ -4,7 +4,7 @@ import path from 'node:path';
 import { exchangeUser } from '@colonnade/bus';
 import { type ServiceProcess, type Stack, startService } from '@colonnade/embedded';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
-import { CHECKOUT, programIn } from '../faults/cluster/replicas.ts';
+import { REPO_ROOT, resolveReleaseProgram } from '../faults/cluster/replicas.ts';
 
 const getKeyFile = ({ dir }: Stack): string => path.join(dir, 'secrets', 'exchange-key');
 const getExchangeUrl = ({ exchange }: Stack): string => exchange?.url ?? assert.fail('no exchange');
@@ -13,11 +13,11 @@ const getExchangeUrl = ({ exchange }: Stack): string => exchange?.url ?? assert.
 export function startDeliverer(
   stack: Stack,
   env: Record<string, string>,
-  root: string = CHECKOUT,
+  root: string = REPO_ROOT,
 ): Promise<ServiceProcess> {
   return startService({
     name: 'pillar-api',
-    main: programIn(root, 'pillar-api'),
+    main: resolveReleaseProgram(root, 'pillar-api'),
     portVariable: 'HTTP_PORT',
     logFile: path.join(stack.dir, 'logs', `pillar-api-${crypto.randomUUID()}.log`),
     env: {

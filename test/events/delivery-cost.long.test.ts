@@ -4,10 +4,10 @@ import net from 'node:net';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
 import { eventually } from './patience.ts';
-import { outsideOf } from './world.ts';
+import { createExchangeTestClient } from './world.ts';
 
 const IDLE_SUBSCRIBERS = 99;
 const EVENTS = 30;
@@ -15,7 +15,7 @@ const env = { DELIVERY_ATTEMPTS_S: '600,600', RELAY_LEASE_MS: '120000', REQUESTS
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const { stack } = resources.use(
-  await stackForTests({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
+  await startTestStack({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
 );
 const counts = { streamReads: 0, idleRequests: 0 };
 
@@ -37,7 +37,7 @@ const NATS_URL = `nats://127.0.0.1:${(link.address() as net.AddressInfo).port}`;
 const api = resources.use(await startDeliverer(stack, { ...env, NATS_URL }));
 const nats = resources.use(await connectToInboxes(stack));
 const { consumers, streams } = await jetstreamManager(nats);
-const { admin, register } = outsideOf({ ...stack, api });
+const { admin, register } = createExchangeTestClient({ ...stack, api });
 const registerEchoService = (id: string) =>
   register(id, { types: [{ type: 'note' }], subscription: { events: [`${id}:*`] } });
 

@@ -16,10 +16,10 @@ import { headers } from '@nats-io/transport-node';
 import { CloudEvent, HTTP } from 'cloudevents';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Webhook } from 'standardwebhooks';
-import { programOf } from '../../packages/service-kit/src/programs.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { eventually } from './patience.ts';
-import { type Host, outsideOf } from './world.ts';
+import { createExchangeTestClient, type EnrolledHost } from './world.ts';
 
 const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
 const IF_EXISTS = { 'if-match': '*' };
@@ -45,7 +45,7 @@ const server = createServer(async (request, response) => {
 }).listen(0, '127.0.0.1');
 await once(server, 'listening');
 const origin: string = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-const world = await stackForTests({
+const world = await startTestStack({
   exchangePort: 0,
   env: {
     DELIVERY_ATTEMPTS_S: '1,2',
@@ -63,7 +63,7 @@ after(async () => {
   await world[Symbol.asyncDispose]();
   server.close();
 });
-const { as, admin, login, register, withStreams } = outsideOf(world.stack);
+const { as, admin, login, register, withStreams } = createExchangeTestClient(world.stack);
 
 /** Registers a service that subscribes to its own events. */
 const registerEchoService = (id: string, overrides: object = {}) =>
@@ -337,7 +337,7 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test("a scope limits Colonnade's events, and no event contains a value", async () => {
-    const estate = writeEstate(world.api);
+    const estate = createEstateWriter(world.api);
     await estate.collection('web');
     await estate.collection('shop', 'web');
     const scoped = await register('scoped', {
@@ -488,7 +488,7 @@ test('a generation shows its progress and its cause, and subscribers are told wh
     'until [ -e "$FLAG" ]; do sleep 0.1; done',
   );
   await world.addMaster('west');
-  await writeEstate(world.api).minion('west', 'web-1', []);
+  await createEstateWriter(world.api).minion('west', 'web-1', []);
   const running = await eventually('the hook', async () => {
     const current = (await admin('GET /generations/current')).running;
     return current?.step === 'Run node ready hooks' && current;
@@ -540,7 +540,7 @@ test("an admin can rerun the hooks for a service's event, even after it has left
     COLONNADE_NATS_URL: nats.url,
     COLONNADE_NATS_NKEY_FILE: secrets.busNkeyFiles.operator,
   };
-  const deadLetterArgs = [programOf('colonnade'), 'events', 'dead', '--service', 'hooked', '--json'];
+  const deadLetterArgs = [getProgramPath('colonnade'), 'events', 'dead', '--service', 'hooked', '--json'];
   const { stdout } = await promisify(execFile)(process.execPath, deadLetterArgs, { env });
   const letters = stdout.trim().split('\n');
   assert.ok(
@@ -550,7 +550,7 @@ test("an admin can rerun the hooks for a service's event, even after it has left
 });
 
 test('a scope includes a deleted collection, but not one with the same id elsewhere', async () => {
-  const estate = writeEstate(world.api);
+  const estate = createEstateWriter(world.api);
   const remove = async (route: string) =>
     assert.equal((await admin(`DELETE ${route}`, undefined, IF_EXISTS)).status, 204);
   for (const id of ['inside', 'outside']) await estate.collection(id);
@@ -584,7 +584,7 @@ test('a scope includes a deleted collection, but not one with the same id elsewh
 });
 
 test('a subscriber to pillars is told about imports, and about collections that enter or leave its scope', async () => {
-  const estate = writeEstate(world.api);
+  const estate = createEstateWriter(world.api);
   const move = async (id: string, parent_id: string) =>
     assert.equal((await admin(`PATCH /collections/${id}`, { parent_id }, IF_EXISTS)).status, 200);
   const load = async (...records: object[]) => {
@@ -639,7 +639,7 @@ describe('a small stream', () => {
   const data = 'x'.repeat(CAPACITY / 32);
   const buildLargeEvent = (id: string) => ({ ...buildNote(id), data });
   /** Publishes enough events to fill the stream `times` over, while the service receives them. */
-  const passThrough = async (host: Host, times: number) => {
+  const passThrough = async (host: EnrolledHost, times: number) => {
     const ids = Array.from({ length: 32 * times }, (_, i) => `${times}-${i}`);
     // A publisher waits only a few seconds for space, so the subscriber's job must already be running.
     await host.call('POST /events', buildNote('first'));

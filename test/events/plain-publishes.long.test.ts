@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { soakTest } from '../support/soak-test.ts';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 import { eventually } from './patience.ts';
-import { type Host, outsideOf } from './world.ts';
+import { createExchangeTestClient, type EnrolledHost } from './world.ts';
 
-const world = await stackForTests({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '600' } });
+const world = await startTestStack({ exchangePort: 0, env: { EVENTS_PER_MINUTE: '600' } });
 after(() => world[Symbol.asyncDispose]());
 const { stack } = world;
-const { admin, register } = outsideOf(stack);
+const { admin, register } = createExchangeTestClient(stack);
 
 const registerEchoService = (id: string) =>
   register(id, {
@@ -18,7 +18,7 @@ const registerEchoService = (id: string) =>
 const buildOrders = (count: number) =>
   Array.from({ length: count }, (_, i) => JSON.stringify({ id: `${i}`, type: 'order', data: { total: i } }));
 
-async function publishPlainly(host: Host, messages: readonly string[]): Promise<void> {
+async function publishPlainly(host: EnrolledHost, messages: readonly string[]): Promise<void> {
   await using nats = await host.login();
   for (const message of messages) nats.publish(`colonnade.publish.v1.${host.id}`, message);
   await nats.flush();
@@ -82,8 +82,8 @@ soakTest('a burst that arrives just before pillar-api stops is still stored', as
 });
 
 test('a larger burst arrives whole under the default rate', async () => {
-  await using fast = await stackForTests({ exchangePort: 0 });
-  const outside = outsideOf(fast.stack);
+  await using fast = await startTestStack({ exchangePort: 0 });
+  const outside = createExchangeTestClient(fast.stack);
   const host = await outside.register('bulk', {
     types: [{ type: 'order' }],
     subscription: { events: ['bulk:*'] },

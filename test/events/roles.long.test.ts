@@ -2,20 +2,20 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 import { startDeliverer, sumSeries } from './deliverers.ts';
 import { eventually } from './patience.ts';
-import { outsideOf } from './world.ts';
+import { createExchangeTestClient } from './world.ts';
 
 const POLICY = path.join(import.meta.dirname, '../../docs/examples/quiet-events.yaml');
-const world = await stackForTests({
+const world = await startTestStack({
   exchangePort: 0,
   auditPolicyFile: POLICY,
   env: { API_ROLE: 'api' },
 });
 after(() => world[Symbol.asyncDispose]());
 const { stack } = world;
-const { admin, register } = outsideOf(stack);
+const { admin, register } = createExchangeTestClient(stack);
 
 const schema = { type: 'object', required: ['total'] };
 const types = [{ type: 'order', schema }];
@@ -50,7 +50,7 @@ test('the api role accepts events only over HTTP and delivers none, which health
 
 test('the events role accepts, counts and delivers events, and serves nothing else', async () => {
   await using api = await startDeliverer(stack, { API_ROLE: 'events', AUDIT_POLICY_FILE: POLICY });
-  const outside = outsideOf({ ...stack, api });
+  const outside = createExchangeTestClient({ ...stack, api });
   const call = outside.as(shop.token);
   await eventually('all groups', async () => (await sumSeries(api, 'delivery_groups')) === 8);
   for (let batch = 0; batch < 20; batch += 1) {

@@ -6,18 +6,20 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServiceProcess, Stack } from '@colonnade/embedded';
 import { readStream } from '../../packages/bus/src/read-stream.ts';
-import { GROUPS, groupOf } from '../../services/pillar-api/src/subscriptions/groups.ts';
+import { DELIVERY_GROUPS, getDeliveryGroup } from '../../services/pillar-api/src/subscriptions/groups.ts';
 import { soakTest } from '../support/soak-test.ts';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 import { installRelease, RELEASES } from '../upgrade/release.ts';
 import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
 import { eventually } from './patience.ts';
-import { outsideOf } from './world.ts';
+import { createExchangeTestClient } from './world.ts';
 
 const env = { RELAY_LEASE_MS: '4000', DELIVERY_ATTEMPTS_S: '1', REQUESTS_BURST: '100000' };
 const NAMES = Array.from({ length: 100 }, (_, index) => `reader-${index}`);
 /** One subscriber in each group. */
-const READERS = GROUPS.map((group) => NAMES.find((name) => groupOf(name) === group) ?? assert.fail());
+const READERS = DELIVERY_GROUPS.map(
+  (group) => NAMES.find((name) => getDeliveryGroup(name) === group) ?? assert.fail(),
+);
 const GAP = 'colonnade.subscription.gap.v1';
 
 type Fixture = Awaited<ReturnType<typeof startFixture>>;
@@ -25,9 +27,9 @@ type Fixture = Awaited<ReturnType<typeof startFixture>>;
 /** Starts a stack whose own pillar-api delivers nothing, with a stream so small that it must be trimmed all the time. */
 async function startFixture(resources: AsyncDisposableStack) {
   const { stack } = resources.use(
-    await stackForTests({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
+    await startTestStack({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
   );
-  const outside = outsideOf(stack);
+  const outside = createExchangeTestClient(stack);
   const nats = resources.use(await connectToInboxes(stack));
   await outside.withStreams('provisioner', (streams) =>
     streams.update('EVENTS_EXTERNAL', { max_bytes: 64 * 1024 }),
@@ -97,7 +99,8 @@ async function waitUntilBalanced(...processes: ServiceProcess[]) {
   for (const deliverer of processes)
     await eventually(
       'an even share of the groups',
-      async () => (await sumSeries(deliverer, 'delivery_groups')) === GROUPS.length / processes.length,
+      async () =>
+        (await sumSeries(deliverer, 'delivery_groups')) === DELIVERY_GROUPS.length / processes.length,
     );
 }
 

@@ -5,12 +5,12 @@ import { jetstreamManager, type StreamAPI } from '@nats-io/jetstream';
 import { type ConnectionOptions, connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import { eventually } from './patience.ts';
 
-export type Outside = ReturnType<typeof outsideOf>;
-export type Host = Awaited<ReturnType<Outside['register']>>;
+export type ExchangeTestClient = ReturnType<typeof createExchangeTestClient>;
+export type EnrolledHost = Awaited<ReturnType<ExchangeTestClient['register']>>;
 type ReceivedEvent = { id: string; type: string; data: Record<string, unknown> } & Record<string, unknown>;
 
 /** Helpers for acting as an admin or an outside service on a stack that has an exchange. */
-export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
+export function createExchangeTestClient(stack: Stack, exchange: ConnectionOptions = {}) {
   const withToken =
     (token: string) =>
     async (request: string, body?: unknown, headers: object = {}) => {

@@ -47,7 +47,7 @@ const buildKubeEvent = (auditID: string) =>
     stageTimestamp: NOW,
   });
 
-export const FILES: Readonly<Record<string, string>> = {
+export const EXAMPLE_FILES: Readonly<Record<string, string>> = {
   'cp-1.log': buildKubeEvent('one'),
   'cp-2.log': buildKubeEvent('two'),
   'estate.yaml': JSON.stringify(buildRootPillar('imported', 1)),

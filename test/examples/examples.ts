@@ -26,7 +26,7 @@ const selectedExamples = COMMANDS.flatMap(({ examples, calls }) =>
 );
 
 export const {
-  onHosts = [],
-  withKubernetes = [],
-  onOneStack = [],
+  onHosts: hostExamples = [],
+  withKubernetes: kubernetesExamples = [],
+  onOneStack: singleStackExamples = [],
 } = Object.groupBy(selectedExamples, classifyExample);

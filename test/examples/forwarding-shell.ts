@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Duplex } from 'node:stream';
-import { runAsOnTerminal, runInProcess, type Terminal } from '../../packages/cli/test/in-process.ts';
-import type { Ended, RunOptions } from '../support/terminal.ts';
+import { runAsOnTerminal, runInProcess, type TerminalOptions } from '../../packages/cli/test/in-process.ts';
+import type { CommandContext, PipedResult } from '../support/terminal.ts';
 
 /** Sends a call to descriptor 3 as a line of base64, and reads the answer. Both consist of fields that end in NUL. */
 const PRELUDE = String.raw`
@@ -21,10 +21,10 @@ colonnade() {
 c() { colonnade "$@" --json; }`;
 
 /** Calls must not overlap. Outside a pipeline, a call runs as if on a terminal, where by default the user types "yes". */
-export async function runForwarding(
+export async function runInForwardingShell(
   lines: string,
-  options: RunOptions,
-  terminal: Terminal = { typed: 'yes\r' },
+  options: CommandContext,
+  terminal: TerminalOptions = { typed: 'yes\r' },
 ): Promise<{ code: number; output: string }> {
   const shell = spawn('bash', ['--norc', '-eo', 'pipefail', '-c', `${PRELUDE}\n${lines}`], {
     ...options,
@@ -50,8 +50,8 @@ export async function runForwarding(
 
 async function handleCall(
   [mode, cwd = '', stdin = '', count, ...rest]: readonly string[],
-  terminal: Terminal,
-): Promise<Ended> {
+  terminal: TerminalOptions,
+): Promise<PipedResult> {
   const args = rest.slice(0, Number(count));
   const env = Object.fromEntries(
     rest.slice(args.length, -1).map((assignment) => assignment.split(/=(.*)/su, 2)),

@@ -1,7 +1,7 @@
 // The setup that each example assumes, as bash lines in which `c` is `colonnade --json`.
 
 /** The made-up IDs, hosts and paths in the examples, and their replacements in the tests. */
-export const STAND_INS: readonly (readonly [RegExp, string])[] = [
+export const SUBSTITUTIONS: readonly (readonly [RegExp, string])[] = [
   [/0198f2d4-[\w-]+|0my5sy05jf91|5f1c9b7e02d4a683(?= --yes)|(?<=generation get )\S+/gu, '"$ID"'],
   [/(?<=--(?:clock|to|at|since) )42\b|(?<=--from )12\b/gu, '"$(c pillar get motd --root | jq .clock)"'],
   [/(?<=--number )17/gu, '"$ID"'],
@@ -128,10 +128,10 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Examples that run until Ctrl-C. */
-export const ENDLESS = /^(?:colonnade )?(?:changes|audit tail)(?!.*--once)/u;
+export const RUNS_UNTIL_INTERRUPTED = /^(?:colonnade )?(?:changes|audit tail)(?!.*--once)/u;
 
 /** Stand-ins for the other programs that the examples call, as sh lines. */
-export const PROGRAMS: Readonly<Record<string, string>> = {
+export const STUB_PROGRAMS: Readonly<Record<string, string>> = {
   c: 'exec colonnade "$@" --json',
   pass: 'echo secret',
   code: 'for file; do :; done; echo edited > "$file"',

@@ -4,26 +4,26 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Stack } from '@colonnade/embedded';
 import { MongoClient } from 'mongodb';
-import { environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import { getStackEnv, writePrivateFile } from '../../packages/cli/test/support.ts';
 import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { makeCa } from '../../services/tls-rotator/test/pki.ts';
+import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
 import {
   applyManifests,
-  createCluster,
-  restrictedKubeconfig,
+  createClusterAdmin,
   startRotator,
+  writeRestrictedKubeconfig,
 } from '../../services/tls-rotator/test/support.ts';
-import { makeAuthority } from '../support/certificates.ts';
-import { startWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
-import { freePort } from '../support/free-port.ts';
+import { createTestAuthority } from '../support/certificates.ts';
+import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { startKube } from '../support/kube.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 
 /** Starts Colonnade with an exchange, an issuer, webhooks and a Salt.Box database. */
-export async function startServers(resources: AsyncDisposableStack, dir: string) {
+export async function startExampleServers(resources: AsyncDisposableStack, dir: string) {
   const issuer = resources.use(await startOidcIssuer('colonnade'));
-  const webhook = resources.use(await startWebhook());
+  const webhook = resources.use(await startFakeWebhook());
   // This subscriber refuses every event, to produce dead letters.
   const subscriber = resources.use(createServer((_request, response) => response.writeHead(500).end()));
   await once(subscriber.listen(0, '127.0.0.1'), 'listening');
@@ -34,15 +34,15 @@ export async function startServers(resources: AsyncDisposableStack, dir: string)
     ...ingest.env,
     OIDC_ISSUER: issuer.url,
     OIDC_AUDIENCE: 'colonnade',
-    OIDC_ROLES_FILE: await privateFile(dir, 'roles.json', '[{"group":"operators","role":"viewer"}]'),
+    OIDC_ROLES_FILE: await writePrivateFile(dir, 'roles.json', '[{"group":"operators","role":"viewer"}]'),
     KMS_KEY_PREPUBLISH_S: '0',
     DELETION_HOOKS: 'off',
     WEBHOOK_ORIGINS: origin,
     DELIVERY_ATTEMPTS_S: '1',
   };
-  const world = resources.use(await stackForTests({ env, exchangePort: 0 }));
+  const world = resources.use(await startTestStack({ env, exchangePort: 0 }));
   const variables = {
-    ...environmentOf(world),
+    ...getStackEnv(world),
     URL: world.stack.api.url,
     STORE: world.stack.storePath,
     MONGO: mongo,
@@ -82,9 +82,9 @@ export async function startSaltBox(resources: AsyncDisposableStack): Promise<str
 }
 
 async function prepareIngest(dir: string) {
-  const authority = await makeAuthority(dir, 'ingest');
+  const authority = await createTestAuthority(dir, 'ingest');
   const [server, client] = [await authority.issue('sink'), await authority.issue('kube-apiserver')];
-  const port = await freePort();
+  const port = await findFreePort();
   return {
     env: {
       INGEST_PORT: String(port),
@@ -107,13 +107,13 @@ export async function addKubernetes(
 ): Promise<void> {
   const kube = resources.use(await startKube());
   await applyManifests(kube.call);
-  const cluster = createCluster(kube.call);
-  const ca = makeCa(dir, 'ca');
+  const cluster = createClusterAdmin(kube.call);
+  const ca = createTestCa(dir, 'ca');
   const { cert, key } = ca.issue('ingress');
   for (const name of ['ingress', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert });
   const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: secrets.busNkeys['tls-rotator'].seed };
-  resources.use(await startRotator(await restrictedKubeconfig(kube, dir), bus));
+  resources.use(await startRotator(await writeRestrictedKubeconfig(kube, dir), bus));
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
   await cluster.apply('common-tls', { sourceSecretRef, createIfMissing: true, namespaces: ['shop'] });
   await cluster.until('common-tls', 'Ready', 'True Rotated');

@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
+import { formatExampleCommand } from '../../packages/cli/src/terminal/command-line.ts';
 import { openShell } from '../../packages/cli/test/shell.ts';
-import { bundledCli, type Cli, privateFile } from '../../packages/cli/test/support.ts';
+import { createBundledCli, type TestCli, writePrivateFile } from '../../packages/cli/test/support.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import type { TestStack } from '../support/stack.ts';
 import { runInTerminal } from '../support/terminal.ts';
-import { FILES, publishEvent, resetEstate } from './estate.ts';
-import { onOneStack, withKubernetes } from './examples.ts';
-import { runForwarding } from './forwarding-shell.ts';
-import { ENDLESS, PREPARATIONS, PROGRAMS, STAND_INS } from './preparations.ts';
-import { addKubernetes, startServers } from './servers.ts';
+import { EXAMPLE_FILES, publishEvent, resetEstate } from './estate.ts';
+import { kubernetesExamples, singleStackExamples } from './examples.ts';
+import { runInForwardingShell } from './forwarding-shell.ts';
+import { PREPARATIONS, RUNS_UNTIL_INTERRUPTED, STUB_PROGRAMS, SUBSTITUTIONS } from './preparations.ts';
+import { addKubernetes, startExampleServers } from './servers.ts';
 
 /** Pipes and redirections. */
 const REDIRECTS = /[|<>]/u;
@@ -28,17 +28,17 @@ const getExpectedExitCode = (line: string) => (line.includes(' --propose') ? 9 :
 
 describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
+  let cli: TestCli;
   let world: TestStack;
   let variables: Record<string, string>;
   let clockAtReset = '';
 
   before(async () => {
-    cli = resources.use(await bundledCli({ EDITOR: 'code' }));
+    cli = resources.use(await createBundledCli({ EDITOR: 'code' }));
     await openShell(cli);
-    for (const [name, text] of Object.entries(PROGRAMS))
+    for (const [name, text] of Object.entries(STUB_PROGRAMS))
       await writeFile(path.join(cli.dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-    ({ world, variables } = await startServers(resources, cli.dir));
+    ({ world, variables } = await startExampleServers(resources, cli.dir));
     await resetEstate(world.api);
     await publishEvent(world.api);
   });
@@ -54,17 +54,17 @@ describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2
 
   async function createHome(): Promise<string> {
     const home = await mkdtemp(path.join(cli.dir, 'home-'));
-    for (const [name, text] of Object.entries({ ...FILES, token: world.stack.secrets.adminToken })) {
+    for (const [name, text] of Object.entries({ ...EXAMPLE_FILES, token: world.stack.secrets.adminToken })) {
       await mkdir(path.dirname(path.join(home, name)), { recursive: true });
-      await privateFile(home, name, `${text}\n`);
+      await writePrivateFile(home, name, `${text}\n`);
     }
     return home;
   }
 
   async function runExample(example: string): Promise<void> {
-    const line = STAND_INS.reduce(
+    const line = SUBSTITUTIONS.reduce(
       (text, [placeholder, replacement]) => text.replace(placeholder, replacement),
-      commandLine(example),
+      formatExampleCommand(example),
     );
     assert.doesNotMatch(line, /:\/\/[^"]|[ =]\/\w/u, 'a host or a path needs a stand-in in preparations.ts');
     const readClock = async () => (await world.api.stream('GET', '/changes?once=true')).text();
@@ -72,7 +72,7 @@ describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2
     const setupLines = PREPARATIONS.filter(([pattern]) => pattern.test(example)).map(([, lines]) => lines);
     const cwd = await createHome();
     const options = { cwd, env: { ...cli.env, ...variables, HOME: cwd, XDG_CONFIG_HOME: cwd } };
-    const isEndless = ENDLESS.test(example);
+    const isEndless = RUNS_UNTIL_INTERRUPTED.test(example);
     const lines = [...setupLines, isEndless ? `timeout --foreground 3 ${line}` : line].join('\n');
     const needsTerminal = isSoakTest || isEndless || INTERACTIVE_COMMANDS.test(line) || REDIRECTS.test(line);
     const { code, output } = needsTerminal
@@ -80,16 +80,16 @@ describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2
           ...options,
           steps: getPromptAnswers(example),
         })
-      : await runForwarding(lines, options);
+      : await runInForwardingShell(lines, options);
     assert.equal(code, isEndless ? 124 : getExpectedExitCode(example), output.slice(-800));
   }
 
-  for (const example of onOneStack) test(example, () => runExample(example));
+  for (const example of singleStackExamples) test(example, () => runExample(example));
 
   // Only the soak run has such examples.
-  if (withKubernetes.length === 0) return;
+  if (kubernetesExamples.length === 0) return;
   describe('with Kubernetes', { skip: skipKube }, () => {
     before(() => addKubernetes(resources, world.stack));
-    for (const example of withKubernetes) test(example, () => runExample(example));
+    for (const example of kubernetesExamples) test(example, () => runExample(example));
   });
 });

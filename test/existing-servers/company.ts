@@ -1,28 +1,28 @@
 // A company's servers, with hand-written configuration and with the data of a shop on each.
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { runCommand, serverSettings, startChild, superviseServer } from '@colonnade/embedded/servers';
+import { getExtraRedisSettings, runCommand, startChild, superviseServer } from '@colonnade/embedded/servers';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, credsAuthenticator } from '@nats-io/transport-node';
 import { Redis } from 'ioredis';
 import { MongoClient } from 'mongodb';
-import { makeAuthority } from '../support/certificates.ts';
-import { freePort } from '../support/free-port.ts';
+import { createTestAuthority } from '../support/certificates.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { createNatsOperator } from '../support/nats-operator.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
-import { findForTests, natsForTests } from '../support/servers.ts';
+import { findTestServer, startTestNats } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 /** Starts NATS in operator mode, with client certificates, account limits and the default max_payload. */
 export async function startCompanyNats(dir: string, owner: AsyncDisposableStack) {
-  const ca = await makeAuthority(dir, 'company');
+  const ca = await createTestAuthority(dir, 'company');
   const [serverCert, client] = [await ca.issue('nats'), await ca.issue('client')];
   const operator = createNatsOperator({ disk_storage: 256 * 1024 ** 2, streams: 12, consumer: 3 });
   const configText = `${operator.configText}
 max_control_line: 16384
 tls { cert_file: "${serverCert.certFile}", key_file: "${serverCert.keyFile}", ca_file: "${ca.certFile}", verify: true, timeout: 30 }
 `;
-  const server = owner.use(await natsForTests({ configText }));
+  const server = owner.use(await startTestNats({ configText }));
   const url = `tls://localhost:${server.port}`;
   const tls = { caFile: ca.certFile, ...client };
   const authenticator = credsAuthenticator(Buffer.from(operator.issueCreds('shop')));
@@ -57,8 +57,8 @@ tls { cert_file: "${serverCert.certFile}", key_file: "${serverCert.keyFile}", ca
 }
 
 export async function startCompanyRedis(dir: string, owner: AsyncDisposableStack) {
-  const { path: command } = await findForTests('redis');
-  const port = await freePort();
+  const { path: command } = await findTestServer('redis');
+  const port = await findFreePort();
   const [file, logFile] = [path.join(dir, 'redis.conf'), path.join(dir, 'redis.log')];
   await writeFile(
     file,
@@ -70,7 +70,7 @@ save ""
 crash-log-enabled no
 crash-memcheck-enabled no
 slowlog-log-slower-than -1
-${serverSettings(await runCommand(command, ['--version'])).join('\n')}
+${getExtraRedisSettings(await runCommand(command, ['--version'])).join('\n')}
 `,
   );
   const start = () => startChild({ command, args: [file], logFile });

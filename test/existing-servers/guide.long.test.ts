@@ -12,11 +12,11 @@ import {
   startService,
 } from '@colonnade/embedded';
 import { runCommand } from '@colonnade/embedded/servers';
-import { SERVICES, untilReady } from '../faults/cluster/replicas.ts';
-import { cliProgram, programOf } from '../support/bundles.ts';
-import { skipWithoutMongod, storeEnv } from '../support/mongo.ts';
-import type { Permissions } from '../support/nats-operator.ts';
-import { natsForTests } from '../support/servers.ts';
+import { SERVICES, waitUntilReady } from '../faults/cluster/replicas.ts';
+import { getCliPath, getProgramPath } from '../support/bundles.ts';
+import { buildStoreEnv, skipWithoutMongod } from '../support/mongo.ts';
+import type { NatsUserPermissions } from '../support/nats-operator.ts';
+import { startTestNats } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startCompanyMongo, startCompanyNats, startCompanyRedis } from './company.ts';
@@ -37,7 +37,7 @@ test("Colonnade runs on a company's servers, next to another application", {
     (program: string) =>
     (line: string, env: Env = {}) =>
       runCommand(process.execPath, [program, ...line.split(' ')], { cwd: dir, env: { HOME: dir, ...env } });
-  const [provision, colonnade] = [createRunner(programOf('provision')), createRunner(cliProgram())];
+  const [provision, colonnade] = [createRunner(getProgramPath('provision')), createRunner(getCliPath())];
 
   const nats = await startCompanyNats(dir, owner);
   const redis = await startCompanyRedis(dir, owner);
@@ -45,7 +45,7 @@ test("Colonnade runs on a company's servers, next to another application", {
   const readShop = () => Promise.all([nats.readShop(), redis.readShop(), mongo.readShop()]);
   const shopBefore = await readShop();
 
-  const permissions: Record<string, Permissions> = JSON.parse(await provision('nats-permissions'));
+  const permissions: Record<string, NatsUserPermissions> = JSON.parse(await provision('nats-permissions'));
   for (const [user, userPermissions] of Object.entries(permissions))
     await save(`${user}.creds`, nats.issueCreds(user, userPermissions));
   const natsEnv = (user: string): Env => ({
@@ -75,7 +75,7 @@ test("Colonnade runs on a company's servers, next to another application", {
 
   await colonnade('bus exchange --dir nats');
   const configText = await readFile(resolvePath('nats/exchange-accounts.conf'), 'utf8');
-  const exchange = owner.use(await natsForTests({ configText }));
+  const exchange = owner.use(await startTestNats({ configText }));
 
   const password = randomBytes(24).toString('hex');
   await save('password', password);
@@ -96,7 +96,7 @@ test("Colonnade runs on a company's servers, next to another application", {
   for (const name of SERVICES) {
     const env = {
       ...natsEnv(name),
-      ...storeEnv({ url: `${mongo.url}&authSource=colonnade`, user: name, password }, 'colonnade'),
+      ...buildStoreEnv({ url: `${mongo.url}&authSource=colonnade`, user: name, password }, 'colonnade'),
       HTTP_HOST: '127.0.0.1',
       REQUEST_BUDGET_MS: '30000',
       BOOTSTRAP_TOKEN_FILE: resolvePath('admin-token'),
@@ -116,7 +116,7 @@ test("Colonnade runs on a company's servers, next to another application", {
       owner.use(await startService({ name, env, portVariable, logFile: resolvePath(`${name}.log`) })),
     );
   }
-  await untilReady(services);
+  await waitUntilReady(services);
 
   const url = services.find(({ name }) => name === 'pillar-api')?.url ?? '';
   const api = createApiClient(url, token);

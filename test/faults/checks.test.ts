@@ -12,24 +12,24 @@ import { waitFor } from '../support/wait-for.ts';
 import { checkLeaks } from './checks/check-run.ts';
 import { checkHealth } from './checks/health.ts';
 import type { StreamedEvent } from './checks/streams.ts';
-import type { Version } from './checks/truth.ts';
+import type { RegisterVersion } from './checks/truth.ts';
 import { checkEvents, checkWrites } from './checks/writes.ts';
-import { createHistory, type History, noteAttempt, type Operation } from './history.ts';
-import { watchEnd } from './inject.ts';
-import { canaryOf, REGISTERS, valueNamed } from './workload/estate.ts';
+import { createHistory, type RegisterOperation, type RunHistory, recordAttempt } from './history.ts';
+import { watchForCrash } from './inject.ts';
+import { buildCanary, buildRegisterValue, REGISTERS } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
-import { askOnce } from './workload/master.ts';
+import { requestPillar } from './workload/master.ts';
 
 /**
  * Runs the checks on made-up histories. They must detect each kind of violation, and report nothing for a correct
  * history.
  */
 
-const CANARY = canaryOf(7);
+const CANARY = buildCanary(7);
 const WEB = 'm1/web';
-const listViolationKinds = ({ violations }: History) => violations.map(({ kind }) => kind);
+const listViolationKinds = ({ violations }: RunHistory) => violations.map(({ kind }) => kind);
 
-const buildVersion = (tick: number, id: string): Version => ({ tick, id, pid: 'p1', op: 'update' });
+const buildVersion = (tick: number, id: string): RegisterVersion => ({ tick, id, pid: 'p1', op: 'update' });
 const buildEvent = (tick: number, pid = 'p1'): StreamedEvent => ({
   id: `e.${tick}.0`,
   type: 'pillar.updated',
@@ -37,7 +37,10 @@ const buildEvent = (tick: number, pid = 'p1'): StreamedEvent => ({
   data: { pid },
 });
 
-function findWriteViolations(outcome: Operation['outcome'], versions: readonly Version[]): string[] {
+function findWriteViolations(
+  outcome: RegisterOperation['outcome'],
+  versions: readonly RegisterVersion[],
+): string[] {
   const history = createHistory();
   const times = { call: 1, return: 2 };
   const write = { client: 1, key: 'k', kind: 'cas', expect: 'a', value: 'b', tick: 2, pid: 'p1' } as const;
@@ -102,17 +105,20 @@ test('detects HTTP errors that blame the caller, cannot be retried, or contain a
 const webRegisters = REGISTERS.filter(({ seenBy }) => seenBy.includes(WEB));
 const buildCompletePillar = (): Record<string, Value> =>
   Object.fromEntries(
-    webRegisters.map(({ name, isSecret }) => [name, valueNamed('w1-1', isSecret ? CANARY : undefined)]),
+    webRegisters.map(({ name, isSecret }) => [
+      name,
+      buildRegisterValue('w1-1', isSecret ? CANARY : undefined),
+    ]),
   );
 
-async function recordReply(reply: BridgeReply | Error): Promise<History> {
+async function recordReply(reply: BridgeReply | Error): Promise<RunHistory> {
   const history = createHistory();
   const ask = async () => {
     if (reply instanceof Error) throw reply;
     return reply;
   };
   const stop = new AbortController().signal;
-  await askOnce(
+  await requestPillar(
     {
       client: 1,
       master: 'm1',
@@ -145,11 +151,11 @@ test("detects merged pillars with a torn value, an undecrypted secret, or anothe
   ];
   assert.ok(plain && secret);
   assert.deepEqual(await findPillarViolations(buildCompletePillar()), []);
-  const { float: _, ...torn } = valueNamed('w1-1', undefined) as Record<string, Value>;
+  const { float: _, ...torn } = buildRegisterValue('w1-1', undefined) as Record<string, Value>;
   assert.deepEqual(await findPillarViolations({ ...buildCompletePillar(), [plain.name]: torn }), [
     'torn value',
   ]);
-  const asInteger = { ...(valueNamed('w1-1', undefined) as Record<string, Value>), float: 1n };
+  const asInteger = { ...(buildRegisterValue('w1-1', undefined) as Record<string, Value>), float: 1n };
   assert.deepEqual(await findPillarViolations({ ...buildCompletePillar(), [plain.name]: asInteger }), [
     'torn value',
   ]);
@@ -180,7 +186,7 @@ test('detects a process that exits on its own, and restarts it', async () => {
       restarts += 1;
     },
   } as unknown as RunningServer;
-  watchEnd('crypto-kms', part, history);
+  watchForCrash('crypto-kms', part, history);
   await waitFor('its start', () => restarts > 0);
   assert.deepEqual(history.violations, [{ kind: 'ended by itself', detail: 'crypto-kms: exit code 1' }]);
 });
@@ -190,7 +196,7 @@ test('health is silent only if it lists nothing after a client has failed for 45
   const findViolations = (second: number, problems: string[], servedAt?: number) => {
     const history = createHistory();
     for (let attemptSecond = 0; attemptSecond <= 60; attemptSecond += 1)
-      noteAttempt(history, 'a client', attemptSecond * 1e6, attemptSecond === servedAt);
+      recordAttempt(history, 'a client', attemptSecond * 1e6, attemptSecond === servedAt);
     history.health.push({ call: second * 1e6, return: second * 1e6, problems });
     checkHealth(history);
     return history.violations.map(({ kind }) => kind);

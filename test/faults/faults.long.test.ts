@@ -8,14 +8,14 @@ import { skipWithoutMongod } from '../support/mongo.ts';
 import { seed } from '../support/seed.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
-import { checkJournal, checkRecords } from './checks/audit-log.ts';
+import { checkAuditRecords, checkJournal } from './checks/audit-log.ts';
 import { buildChecker, checkLinearizability } from './checks/linearizability.ts';
 import { checkMerges } from './checks/merges.ts';
 import type { StreamedEvent } from './checks/streams.ts';
-import type { Truth } from './checks/truth.ts';
+import type { GroundTruth } from './checks/truth.ts';
 import { checkEvents, checkWrites } from './checks/writes.ts';
-import { ABSENT, assertNoViolations, createHistory, type History, type Merge } from './history.ts';
-import { type Outcome, runFaults } from './run.ts';
+import { ABSENT, assertNoViolations, createHistory, type ObservedMerge, type RunHistory } from './history.ts';
+import { type FaultRunResult, runFaults } from './run.ts';
 import { planFaults } from './schedule.ts';
 import type { StoreKind } from './system.ts';
 
@@ -23,7 +23,7 @@ const FAULT_COUNTS: Record<StoreKind, number> = { sqlite: isSoakTest ? 200 : 12,
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
 
-async function run(store: StoreKind): Promise<Outcome> {
+async function run(store: StoreKind): Promise<FaultRunResult> {
   const faults = FAULT_COUNTS[store];
   // The runner shows these lines if the file fails.
   const outcome = await runFaults({
@@ -41,7 +41,7 @@ async function run(store: StoreKind): Promise<Outcome> {
 }
 
 describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
-  let outcome: Outcome;
+  let outcome: FaultRunResult;
   before(() => buildChecker());
 
   test('no promise is broken on SQLite', async () => {
@@ -80,7 +80,7 @@ describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
 
     test('a merge that omits a pillar', async () => {
       const kinds = await findViolationsAfter(({ history }) => {
-        const merge = history.merges.at(-1) as Merge;
+        const merge = history.merges.at(-1) as ObservedMerge;
         (merge.seen as Map<string, string>).set('tree tuned', ABSENT);
       });
       assert.deepEqual(kinds, new Set(['stale or partial pillar', 'not linearizable']));
@@ -88,7 +88,7 @@ describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
 
     test('a merge with an outdated clock', async () => {
       const kinds = await findViolationsAfter(({ history }) => {
-        (history.merges.at(-1) as Merge).clock = 1;
+        (history.merges.at(-1) as ObservedMerge).clock = 1;
       });
       assert.ok(kinds.has('stale pillar'));
     });
@@ -140,7 +140,7 @@ test('detects a missing audit record, a duplicate record, and a gap in the journ
   for (const auditId of ['a', 'b'])
     history.recorded.push({ auditId, stages: ['RequestReceived'], what: 'a write' });
   history.merges.push({ client: 1, minion: 'm1/web', call: 0, return: 1, clock: 1, seen: new Map() });
-  await checkRecords(history, log);
+  await checkAuditRecords(history, log);
   await writeFile(`${rotated}.chain`, '{}\ne 1 0 0 x\n');
   await writeFile(`${log}.chain`, '{}\ne 3 0 0 x\n');
   await checkJournal(history, log, 3);
@@ -165,16 +165,19 @@ test('a seed always produces the same faults, and covers every kind and target b
   }
 });
 
-type RunEvidence = { history: History; truth: Truth; events: StreamedEvent[] };
+type RunEvidence = { history: RunHistory; truth: GroundTruth; events: StreamedEvent[] };
 
-function copyEvidence({ evidence: { history, truth, events } }: Outcome): RunEvidence {
+function copyEvidence({ evidence: { history, truth, events } }: FaultRunResult): RunEvidence {
   const merges = history.merges.map((merge) => ({ ...merge, seen: new Map(merge.seen) }));
   const operations = [...history.operations];
   return { history: { ...history, merges, operations, violations: [] }, truth, events: [...events] };
 }
 
 /** Finds a merge that saw a register's newer value, and that started too late to overlap the write. */
-function findMergeAfterWrite(history: History, truth: Truth): { merge: Merge; key: string; older: string } {
+function findMergeAfterWrite(
+  history: RunHistory,
+  truth: GroundTruth,
+): { merge: ObservedMerge; key: string; older: string } {
   const key = 'tree tuned';
   const versions = truth.get(key) ?? [];
   // The final value may have been written after the last merge.

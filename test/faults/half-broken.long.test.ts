@@ -1,7 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { admitMaster, connectBridge, createApiClient, registerMaster, startStack } from '@colonnade/embedded';
-import { createFaultyHost, type FaultyHost, untilBack, untilStoodDown } from '../support/faulty-host.ts';
+import {
+  connectBridge,
+  createApiClient,
+  createMasterRedisUser,
+  registerMaster,
+  startStack,
+} from '@colonnade/embedded';
+import {
+  createFaultyHost,
+  type FaultyHost,
+  waitUntilBackInService,
+  waitUntilOutOfService,
+} from '../support/faulty-host.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
@@ -30,7 +41,7 @@ test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis'
     'm1',
     [],
   );
-  await admitMaster(stack.redis, credentials);
+  await createMasterRedisUser(stack.redis, credentials);
   const { redisUser: username, redisPassword: password, master, token } = credentials;
   const login = { host: '127.0.0.1', port: stack.redis.port, username, password, master, token };
   const bridge = resources.use(connectBridge({ ...login, bridgeKey: stack.secrets.bridgeKey.publicKey }));
@@ -55,14 +66,14 @@ test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis'
     link?.cut();
     using _healed = { [Symbol.dispose]: () => link?.heal() };
     await waitUntilAllSucceed();
-    assert.match(await untilStoodDown(faulty), /nats/u);
+    assert.match(await waitUntilOutOfService(faulty), /nats/u);
     link?.heal();
-    await untilBack(faulty);
+    await waitUntilBackInService(faulty);
   });
 
   await t.test('leaves them to the other while its clock is wrong', async () => {
     await host.setClockAhead(360_000);
-    assert.match(await untilStoodDown(faulty), /clock is 3[56]\d s ahead of most other hosts/u);
+    assert.match(await waitUntilOutOfService(faulty), /clock is 3[56]\d s ahead of most other hosts/u);
     await waitUntilAllSucceed();
     assert.equal((await fetch(`${healthy.url}/readyz`)).status, 200);
   });

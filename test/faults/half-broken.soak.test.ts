@@ -7,7 +7,7 @@ import { skipWithout } from '../support/servers.ts';
 import { skipWithoutMount } from '../support/small-disk.ts';
 import { assertNoViolations } from './history.ts';
 import { runFaults } from './run.ts';
-import type { Choice } from './schedule.ts';
+import type { FaultChoice } from './schedule.ts';
 
 const skip =
   skipWithoutGo() ||
@@ -15,10 +15,10 @@ const skip =
   (await skipWithout('nats', 'redis')) ||
   (await skipWithoutMongod());
 
-const FAULTS: readonly Choice[] = [
+const FAULTS: readonly FaultChoice[] = [
   { kind: 'skew', target: 'clock' },
   { kind: 'fill', target: 'hook-runner-1' },
-  ...['store', 'nats', 'redis'].map((target): Choice => ({ kind: 'partition', target })),
+  ...['store', 'nats', 'redis'].map((target): FaultChoice => ({ kind: 'partition', target })),
 ];
 
 test('a cluster works around a wrong clock, a full disk and broken paths', { skip }, async () => {

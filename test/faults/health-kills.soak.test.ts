@@ -1,4 +1,4 @@
-import { testSustained } from './health.ts';
+import { testSustainedFaults } from './health.ts';
 
 const targets = ['nats', 'redis', 'crypto-kms', 'audit-sink', 'pillar-api'];
-testSustained(targets.map((target) => ({ kind: 'kill', target })));
+testSustainedFaults(targets.map((target) => ({ kind: 'kill', target })));

@@ -1,6 +1,6 @@
-import { testSustained } from './health.ts';
+import { testSustainedFaults } from './health.ts';
 
-testSustained([
+testSustainedFaults([
   { kind: 'obstruct', target: 'policies' },
   { kind: 'obstruct', target: 'audit-receiver' },
   { kind: 'lock', target: 'estate/estate.sqlite' },

@@ -1,3 +1,3 @@
-import { testSustained } from './health.ts';
+import { testSustainedFaults } from './health.ts';
 
-testSustained([{ kind: 'obstruct', target: 'inventory' }]);
+testSustainedFaults([{ kind: 'obstruct', target: 'inventory' }]);

@@ -6,18 +6,18 @@ import { seed } from '../support/seed.ts';
 import { skipWithout } from '../support/servers.ts';
 import { assertNoViolations } from './history.ts';
 import { runFaults } from './run.ts';
-import { type Choice, sustain } from './schedule.ts';
+import { type FaultChoice, toSustainedStep } from './schedule.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 
-export function testSustained(faults: readonly Choice[]): void {
+export function testSustainedFaults(faults: readonly FaultChoice[]): void {
   for (const fault of faults) {
     test(`health reports "${fault.kind} ${fault.target}" while it lasts, and clears afterward`, {
       skip,
     }, async () => {
       const { violations, checked } = await runFaults({
         seed,
-        faults: [sustain(fault)],
+        faults: [toSustainedStep(fault)],
         store: 'sqlite',
         pauseMs: 4000,
         limitMs: Number.POSITIVE_INFINITY,

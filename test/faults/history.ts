@@ -5,7 +5,7 @@ export type ValueId = string;
 export const ABSENT: ValueId = '';
 
 /** One call on one register, as the client saw it. All times are microseconds on the same clock. */
-export type Operation = {
+export type RegisterOperation = {
   client: number;
   /** The register: a pillar's target and name, or a minion's membership. */
   key: string;
@@ -25,7 +25,7 @@ export type Operation = {
 };
 
 /** A merged pillar as a master received it. */
-export type Merge = {
+export type ObservedMerge = {
   client: number;
   minion: string;
   call: number;
@@ -36,9 +36,9 @@ export type Merge = {
 };
 
 /** An HTTP request whose response guarantees that these stages are in the audit log. */
-export type Recorded = { auditId: string; stages: readonly string[]; what: string };
+export type AuditedRequest = { auditId: string; stages: readonly string[]; what: string };
 
-export type Violation = {
+export type InvariantViolation = {
   /** A fixed label for the promise that was broken. */
   kind: string;
   detail: string;
@@ -48,18 +48,18 @@ export type Violation = {
 export type Outage = { client: string; from: number; to: number; isOver: boolean };
 
 /** One answer from `GET /health`, without the problems that report drops. */
-export type HealthAnswer = { call: number; return: number; problems: readonly string[] };
+export type HealthSample = { call: number; return: number; problems: readonly string[] };
 
 /** Everything that the clients saw during a run. */
-export type History = {
-  operations: Operation[];
-  merges: Merge[];
-  recorded: Recorded[];
+export type RunHistory = {
+  operations: RegisterOperation[];
+  merges: ObservedMerge[];
+  recorded: AuditedRequest[];
   /** The number of error responses by code, from both the bridge and HTTP. */
   refusals: Map<string, number>;
   outages: Outage[];
-  health: HealthAnswer[];
-  violations: Violation[];
+  health: HealthSample[];
+  violations: InvariantViolation[];
   /** The times at which NATS was stopped, in milliseconds since the epoch. */
   natsEndedAtMs: number[];
   /** The secret stored under each pid, if a response revealed it. */
@@ -68,7 +68,7 @@ export type History = {
   keyOf: Map<string, string>;
 };
 
-export function createHistory(): History {
+export function createHistory(): RunHistory {
   return {
     operations: [],
     merges: [],
@@ -84,15 +84,15 @@ export function createHistory(): History {
 }
 
 /** Call times round down and return times round up, so that an interval never appears shorter than it was. */
-export const callTime = (): number => Math.floor(performance.now() * 1000);
-export const returnTime = (): number => Math.ceil(performance.now() * 1000);
+export const getCallTime = (): number => Math.floor(performance.now() * 1000);
+export const getReturnTime = (): number => Math.ceil(performance.now() * 1000);
 
-export function count(map: Map<string, number>, key: string): void {
+export function incrementCount(map: Map<string, number>, key: string): void {
   map.set(key, (map.get(key) ?? 0) + 1);
 }
 
 /** Starts, extends or ends a client's outage. */
-export function noteAttempt(history: History, client: string, call: number, isServed: boolean): void {
+export function recordAttempt(history: RunHistory, client: string, call: number, isServed: boolean): void {
   const last = history.outages.findLast((outage) => outage.client === client);
   if (last === undefined || last.isOver) {
     if (!isServed) history.outages.push({ client, from: call, to: call, isOver: false });
@@ -100,11 +100,11 @@ export function noteAttempt(history: History, client: string, call: number, isSe
   else last.to = Math.max(last.to, call);
 }
 
-export function violate(history: History, kind: string, detail: string): void {
+export function recordViolation(history: RunHistory, kind: string, detail: string): void {
   history.violations.push({ kind, detail });
 }
 
 /** Shows only the first violations, because a diff of thousands would exhaust the memory. */
-export function assertNoViolations(violations: readonly Violation[], message?: string): void {
+export function assertNoViolations(violations: readonly InvariantViolation[], message?: string): void {
   assert.deepEqual(violations.slice(0, 50), [], message);
 }

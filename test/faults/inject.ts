@@ -3,9 +3,9 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RunningServer } from '@colonnade/embedded/servers';
 import { waitFor } from '../support/wait-for.ts';
-import { type History, violate } from './history.ts';
-import { type Fault, isHandicap, type Step } from './schedule.ts';
-import type { System } from './system.ts';
+import { type RunHistory, recordViolation } from './history.ts';
+import { type FaultStep, type InjectedFault, isDegradation } from './schedule.ts';
+import type { SystemUnderTest } from './system.ts';
 
 const START_TIMEOUT_MS = 60_000;
 const START_RETRY_MS = 200;
@@ -17,10 +17,15 @@ const PROBES_IN_A_ROW = 5;
 type Probe = () => Promise<boolean>;
 
 /** Injects a step's faults, and returns once they are over: processes are running again and links are restored. */
-export async function carryOut(step: Step, system: System, history: History, probe: Probe): Promise<void> {
+export async function injectFaults(
+  step: FaultStep,
+  system: SystemUnderTest,
+  history: RunHistory,
+  probe: Probe,
+): Promise<void> {
   await Promise.all(
     step.faults.map((fault) =>
-      isHandicap(fault.kind)
+      isDegradation(fault.kind)
         ? injectDegradation(fault, system, history, probe)
         : injectFault(fault, system, history),
     ),
@@ -29,9 +34,9 @@ export async function carryOut(step: Step, system: System, history: History, pro
 
 /** Holds a fault until the affected processes have stood down, and every client is served without them. */
 async function injectDegradation(
-  { kind, target }: Fault,
-  system: System,
-  history: History,
+  { kind, target }: InjectedFault,
+  system: SystemUnderTest,
+  history: RunHistory,
   probe: Probe,
 ): Promise<void> {
   const degradation = system.handicaps.find(
@@ -53,12 +58,16 @@ async function injectDegradation(
     );
     await waitFor('the clients to be served', isServed, ELECTION_WAIT);
   } catch (error) {
-    violate(history, 'kept taking work', `${kind} ${target}: ${(error as Error).message}`);
+    recordViolation(history, 'kept taking work', `${kind} ${target}: ${(error as Error).message}`);
   }
   await degradation.end();
 }
 
-async function injectFault({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
+async function injectFault(
+  { kind, target, ms }: InjectedFault,
+  system: SystemUnderTest,
+  history: RunHistory,
+): Promise<void> {
   if (kind === 'lock') return await holdLock(path.join(system.dir, target), ms);
   if (kind === 'kill-leader' || kind === 'pause-leader')
     return await failOver({ kind, target, ms }, system, history);
@@ -91,19 +100,23 @@ async function injectFault({ kind, target, ms }: Fault, system: System, history:
 }
 
 /** Drops a link's packets until its connections are abandoned. */
-async function blackholeLink(target: string, system: System, history: History): Promise<void> {
+async function blackholeLink(target: string, system: SystemUnderTest, history: RunHistory): Promise<void> {
   const link = requireTarget(system.links, target);
   // NATS must notice the loss too, or it keeps sending requests to the lost client. Redis need not, because it only
   // sends replies.
   const sockets = link.vanish().flatMap(({ near, far }) => (target.endsWith('-nats') ? [near, far] : [near]));
   const isNoticed = () => sockets.every(({ destroyed }) => destroyed);
   await waitFor(`the silence of ${target} to be noticed`, isNoticed, DETECTION_WAIT).catch((error: Error) =>
-    violate(history, 'unnoticed', error.message),
+    recordViolation(history, 'unnoticed', error.message),
   );
 }
 
 /** Kills or pauses a group's leader until another server has been leading for `ms`. */
-async function failOver({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
+async function failOver(
+  { kind, target, ms }: InjectedFault,
+  system: SystemUnderTest,
+  history: RunHistory,
+): Promise<void> {
   const findLeader = requireTarget(system.leaders, target);
   const leader = await waitFor(`a leader of ${target}`, () => findLeader(), ELECTION_WAIT);
   const isKilled = kind === 'kill-leader';
@@ -111,32 +124,32 @@ async function failOver({ kind, target, ms }: Fault, system: System, history: Hi
   await leader.kill(isKilled ? 'SIGKILL' : 'SIGSTOP');
   const isReplaced = async () => ((await findLeader(leader)) ?? leader) !== leader;
   await waitFor(`another leader of ${target}`, isReplaced, ELECTION_WAIT).catch((error: Error) =>
-    violate(history, 'no recovery', error.message),
+    recordViolation(history, 'no recovery', error.message),
   );
   await delay(ms);
   await (isKilled ? restartWithRetry(target, leader, history) : leader.kill('SIGCONT'));
 }
 
 /** Restarts a component as a supervisor would, retrying if it exits during startup. */
-async function restartWithRetry(name: string, part: RunningServer, history: History): Promise<void> {
+async function restartWithRetry(name: string, part: RunningServer, history: RunHistory): Promise<void> {
   const deadlineMs = performance.now() + START_TIMEOUT_MS;
   for (;;) {
     const failure = await part.restart().then(
       () => undefined,
       (error: Error) => error,
     );
-    if (failure === undefined) return watchEnd(name, part, history);
+    if (failure === undefined) return watchForCrash(name, part, history);
     if (performance.now() > deadlineMs) throw new Error(`could not restart ${name}`, { cause: failure });
     await delay(START_RETRY_MS);
   }
 }
 
 /** Records a violation and restarts the process if it exits unexpectedly. */
-export function watchEnd(name: string, part: RunningServer, history: History): void {
+export function watchForCrash(name: string, part: RunningServer, history: RunHistory): void {
   void part.endedByItself().then(({ code, signal }) => {
-    violate(history, 'ended by itself', `${name}: ${signal ?? `exit code ${code}`}`);
+    recordViolation(history, 'ended by itself', `${name}: ${signal ?? `exit code ${code}`}`);
     restartWithRetry(name, part, history).catch((error: Error) =>
-      violate(history, 'no recovery', error.message),
+      recordViolation(history, 'no recovery', error.message),
     );
   });
 }

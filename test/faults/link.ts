@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 /** A TCP proxy between two components, used to break their connections. */
-export type Link = AsyncDisposable & {
+export type ProxyLink = AsyncDisposable & {
   readonly port: number;
   /** Resets all current and new connections until `heal` is called. */
   cut(): void;
@@ -21,7 +21,7 @@ export type Link = AsyncDisposable & {
 type SocketPair = { near: Socket; far: Socket; hasVanished?: true };
 
 /** @param targetPort the real server's port on 127.0.0.1 */
-export async function openLink(targetPort: number): Promise<Link> {
+export async function openProxyLink(targetPort: number): Promise<ProxyLink> {
   const pairs = new Set<SocketPair>();
   let state: 'open' | 'cut' | 'stalled' = 'open';
   const server = createServer((clientSocket) => {

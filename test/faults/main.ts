@@ -3,14 +3,21 @@ import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import process from 'node:process';
 import { ColonnadeError } from '@colonnade/contracts';
-import { toolsCache } from '@colonnade/embedded/servers';
-import { readFaultOptions, usage } from './options.ts';
-import { type Outcome, runFaults } from './run.ts';
+import { getToolsCacheDir } from '@colonnade/embedded/servers';
+import { parseFaultOptions, usage } from './options.ts';
+import { type FaultRunResult, runFaults } from './run.ts';
 
 /** The maximum number of violations to print. */
 const MAX_PRINTED_VIOLATIONS = 40;
 
-function formatOutcome({ faults, faultsByKind, operations, checked, refusals, ...rest }: Outcome): string {
+function formatOutcome({
+  faults,
+  faultsByKind,
+  operations,
+  checked,
+  refusals,
+  ...rest
+}: FaultRunResult): string {
   const formatCounts = (record: Record<string, number>) =>
     Object.entries(record)
       .map(([name, count]) => `${count} ${name}`)
@@ -28,10 +35,10 @@ function formatOutcome({ faults, faultsByKind, operations, checked, refusals, ..
 }
 
 async function main(args: readonly string[]): Promise<void> {
-  const options = readFaultOptions(args, () => randomInt(1_000_000));
+  const options = parseFaultOptions(args, () => randomInt(1_000_000));
   if (options.help) return void process.stdout.write(usage);
   // Services restart many times, so cache their compiled code.
-  process.env.NODE_COMPILE_CACHE ??= path.join(toolsCache(process.env), 'compiled');
+  process.env.NODE_COMPILE_CACHE ??= path.join(getToolsCacheDir(process.env), 'compiled');
   const startedMs = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}\n`);

@@ -25,7 +25,7 @@ Exits with 0 if every promise held, 1 if one was broken or the run failed, and 2
 `;
 
 /** @throws ColonnadeError `bad_request` */
-export function readFaultOptions(args: readonly string[], generateSeed: () => number): FaultOptions {
+export function parseFaultOptions(args: readonly string[], generateSeed: () => number): FaultOptions {
   const { values } = parseFlags(args);
   const { cluster = false, store = cluster ? 'mongo' : 'sqlite' } = values;
   if (cluster && store !== 'mongo')

@@ -5,25 +5,25 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createRandom } from '../support/random.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { checkRun } from './checks/check-run.ts';
-import { pollHealth, untilHealthy } from './checks/health.ts';
+import { pollHealth, waitUntilHealthy } from './checks/health.ts';
 import type { StreamedEvent } from './checks/streams.ts';
-import type { Truth } from './checks/truth.ts';
+import type { GroundTruth } from './checks/truth.ts';
 import { startCluster } from './cluster/cluster.ts';
-import { checkReady } from './cluster/replicas.ts';
-import { createHistory, type History, type Violation, violate } from './history.ts';
-import { carryOut, watchEnd } from './inject.ts';
-import { type FaultKind, planFaults, type Step } from './schedule.ts';
-import { type Observed, type StoreKind, type System, startSystem } from './system.ts';
-import { runBystander } from './workload/bystanders.ts';
-import { canaryOf, MASTERS, MINIONS, makeEstate } from './workload/estate.ts';
+import { assertReady } from './cluster/replicas.ts';
+import { createHistory, type InvariantViolation, type RunHistory, recordViolation } from './history.ts';
+import { injectFaults, watchForCrash } from './inject.ts';
+import { type FaultKind, type FaultStep, planFaults } from './schedule.ts';
+import { type ObservedSystem, type StoreKind, type SystemUnderTest, startSystem } from './system.ts';
+import { runBackgroundClient } from './workload/bystanders.ts';
+import { buildCanary, MASTERS, MINIONS, seedEstate } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
-import { askOnce, type MasterOptions, runMaster } from './workload/master.ts';
+import { type MasterOptions, requestPillar, runMaster } from './workload/master.ts';
 import { runWriter } from './workload/writer.ts';
 
-export type RunOptions = {
+export type FaultRunOptions = {
   seed: number;
   /** The number of faults to plan from the seed, or the exact steps. */
-  faults: number | readonly Step[];
+  faults: number | readonly FaultStep[];
   store: StoreKind;
   /** The clients' longest pause between requests. */
   pauseMs?: number;
@@ -36,7 +36,7 @@ export type RunOptions = {
   keepLogsIn?: string;
 };
 
-export type Outcome = {
+export type FaultRunResult = {
   seed: number;
   store: StoreKind;
   faults: number;
@@ -48,9 +48,9 @@ export type Outcome = {
   refusals: Record<string, number>;
   longestRecoveryMs: number;
   seconds: number;
-  violations: readonly Violation[];
+  violations: readonly InvariantViolation[];
   /** The data that the checks compared. */
-  evidence: { history: History; truth: Truth; events: readonly StreamedEvent[] };
+  evidence: { history: RunHistory; truth: GroundTruth; events: readonly StreamedEvent[] };
 };
 
 const WRITERS = 3;
@@ -64,15 +64,15 @@ const RECOVER_EVERY = 8;
 /**
  * Starts a fresh Colonnade, injects a seeded series of faults while clients are working, and then checks every promise.
  */
-export async function runFaults(options: RunOptions): Promise<Outcome> {
+export async function runFaults(options: FaultRunOptions): Promise<FaultRunResult> {
   const startedMs = performance.now();
   const { seed, store, report } = options;
   await using owner = new AsyncDisposableStack();
   const system = await (options.cluster ? startCluster(owner) : startSystem(store, owner));
   report(`${[...system.parts.keys()].join(', ')}; links ${[...system.links.keys()].join(', ')}`);
   const history = createHistory();
-  const canary = canaryOf(randomInt(2 ** 31));
-  for (const [name, part] of system.parts) watchEnd(name, part, history);
+  const canary = buildCanary(randomInt(2 ** 31));
+  for (const [name, part] of system.parts) watchForCrash(name, part, history);
   let isChecked = false;
   owner.defer(async () => {
     if (!isChecked || history.violations.length > 0) await saveLogs(system, options);
@@ -110,11 +110,14 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
 }
 
 /** Starts the bystanders and the polling of `health`, and returns the function that stops them. */
-function startWatching({ bystanders, healthApis }: System, history: History): () => Promise<void> {
+function startWatching(
+  { bystanders, healthApis }: SystemUnderTest,
+  history: RunHistory,
+): () => Promise<void> {
   const stopping = new AbortController();
   const running = [
     pollHealth(healthApis, history, stopping.signal),
-    ...bystanders.map((client) => runBystander(client, history, stopping.signal)),
+    ...bystanders.map((client) => runBackgroundClient(client, history, stopping.signal)),
   ];
   return async () => {
     stopping.abort();
@@ -122,7 +125,10 @@ function startWatching({ bystanders, healthApis }: System, history: History): ()
   };
 }
 
-async function saveLogs({ parts, auditLog }: System, { keepLogsIn, report }: RunOptions): Promise<void> {
+async function saveLogs(
+  { parts, auditLog }: SystemUnderTest,
+  { keepLogsIn, report }: FaultRunOptions,
+): Promise<void> {
   if (keepLogsIn === undefined) return;
   for (const [name, { logFile }] of parts) await cp(logFile, path.join(keepLogsIn, `${name}.log`));
   await cp(path.dirname(auditLog), path.join(keepLogsIn, 'audit'), { recursive: true });
@@ -134,13 +140,13 @@ async function saveLogs({ parts, auditLog }: System, { keepLogsIn, report }: Run
  * `history`.
  */
 export async function startClients(
-  system: Observed,
-  history: History,
+  system: ObservedSystem,
+  history: RunHistory,
   { seed, canary, ttlMs, pauseMs }: { seed: number; canary: string; ttlMs: number; pauseMs?: number },
 ) {
   const stopping = new AbortController();
   const bridges = await Promise.all(MASTERS.map((id) => system.addMaster(id)));
-  const fixedPids = await makeEstate(system.directApi);
+  const fixedPids = await seedEstate(system.directApi);
   const send = createSender(system.api, history, canary);
   const shared = { history, canary, pauseMs, stop: stopping.signal };
   let client = 0;
@@ -165,7 +171,7 @@ export async function startClients(
   return {
     /** Returns true if every minion gets its pillar and the API responds. */
     async probe(): Promise<boolean> {
-      const merged = await Promise.all(probes.map(({ minion, options }) => askOnce(options, minion)));
+      const merged = await Promise.all(probes.map(({ minion, options }) => requestPillar(options, minion)));
       return merged.every(Boolean) && (await send('GET', '/masters')).outcome === 'ok';
     },
     async stop(): Promise<void> {
@@ -176,15 +182,15 @@ export async function startClients(
 }
 
 async function runFaultPlan(
-  { seed, faults: countOrSteps, limitMs, report }: RunOptions,
-  system: System,
-  history: History,
+  { seed, faults: countOrSteps, limitMs, report }: FaultRunOptions,
+  system: SystemUnderTest,
+  history: RunHistory,
   probe: () => Promise<boolean>,
 ) {
   const deadlineMs = performance.now() + limitMs;
-  const faultsByKind: Outcome['faultsByKind'] = {};
+  const faultsByKind: FaultRunResult['faultsByKind'] = {};
   let [faults, longestRecoveryMs, reportedCount] = [0, 0, 0];
-  const recentSteps: Step[] = [];
+  const recentSteps: FaultStep[] = [];
   const recover = async () => {
     const tookMs = await waitForRecovery(system, history, probe, recentSteps);
     longestRecoveryMs = Math.max(longestRecoveryMs, tookMs);
@@ -192,7 +198,7 @@ async function runFaultPlan(
   };
   const recoverFully = async () => {
     await recover();
-    await untilHealthy(system.healthApis, history);
+    await waitUntilHealthy(system.healthApis, history);
   };
   for (const step of typeof countOrSteps === 'number'
     ? planFaults(seed, countOrSteps, system.targets)
@@ -201,7 +207,7 @@ async function runFaultPlan(
     // A problem left over from an earlier fault would hide silence about this one.
     if (step.isSustained) await recoverFully();
     report(step.faults.map(({ kind, target }) => `${kind} ${target}`).join(', '));
-    await carryOut(step, system, history, probe);
+    await injectFaults(step, system, history, probe);
     for (const { kind, detail } of history.violations.slice(reportedCount))
       report(`violation: ${kind}: ${detail}`);
     reportedCount = history.violations.length;
@@ -222,19 +228,19 @@ async function runFaultPlan(
  * @returns the milliseconds that this took
  */
 async function waitForRecovery(
-  system: System,
-  history: History,
+  system: SystemUnderTest,
+  history: RunHistory,
   probe: () => Promise<boolean>,
-  recentSteps: readonly Step[],
+  recentSteps: readonly FaultStep[],
 ): Promise<number> {
   const startedMs = performance.now();
   const areBackgroundClientsServed = async () =>
     (await Promise.all(system.bystanders.map(({ attempt }) => attempt()))).every(Boolean);
   const isRecovered = async () =>
-    (await checkReady(system.services)) && (await probe()) && (await areBackgroundClientsServed());
+    (await assertReady(system.services)) && (await probe()) && (await areBackgroundClientsServed());
   await waitFor('everything to work again', isRecovered, { limitMs: RECOVERY_TIMEOUT_MS, everyMs: 50 }).catch(
     (error: Error) =>
-      violate(history, 'no recovery', `${error.message}; after ${JSON.stringify(recentSteps)}`),
+      recordViolation(history, 'no recovery', `${error.message}; after ${JSON.stringify(recentSteps)}`),
   );
   return Math.round(performance.now() - startedMs);
 }

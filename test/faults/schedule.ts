@@ -29,7 +29,7 @@ export type FaultKind =
   | 'obstruct'
   | (typeof DEGRADATIONS)[number]
   | (typeof FAILOVERS)[number];
-export type Fault = {
+export type InjectedFault = {
   kind: FaultKind;
   /** The name of a component, link or group. */
   target: string;
@@ -39,11 +39,11 @@ export type Fault = {
    */
   ms: number;
 };
-export type Choice = Pick<Fault, 'kind' | 'target'>;
+export type FaultChoice = Pick<InjectedFault, 'kind' | 'target'>;
 /** A set of simultaneous faults, followed by `calmMs` without any. */
-export type Step = { faults: readonly Fault[]; calmMs: number; isSustained?: true };
+export type FaultStep = { faults: readonly InjectedFault[]; calmMs: number; isSustained?: true };
 
-export type Targets = {
+export type FaultTargets = {
   parts: readonly string[];
   links: readonly string[];
   lockable: readonly string[];
@@ -52,10 +52,10 @@ export type Targets = {
   /** Links whose ends must notice when their packets vanish. */
   watchedLinks?: readonly string[];
   obstacles?: readonly string[];
-  handicaps?: readonly Choice[];
+  handicaps?: readonly FaultChoice[];
 };
 
-export function isHandicap(kind: FaultKind): boolean {
+export function isDegradation(kind: FaultKind): boolean {
   return DEGRADATIONS.some((candidate) => candidate === kind);
 }
 
@@ -87,20 +87,22 @@ const CALM_MS = 500;
  * different target. Every eighth step is a single failover. If there are no groups, every sixteenth step is a `vanish`.
  * Every 32nd step is one sustained fault, and every twelfth a handicap if there are any.
  */
-export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
+export function planFaults(seed: number, count: number, targets: FaultTargets): readonly FaultStep[] {
   const random = createRandom(seed);
   const choices = listFaultChoices(targets);
   const failovers = FAILOVERS.flatMap((kind) => (targets.groups ?? []).map((target) => ({ kind, target })));
   const vanishChoices = (targets.watchedLinks ?? []).map((target) => ({ kind: 'vanish' as const, target }));
   const { handicaps = [] } = targets;
-  const steps: Step[] = [];
+  const steps: FaultStep[] = [];
   const sustainedChoices = shuffle(createRandom(seed + 1), listSustainableChoices(targets));
-  let deck: Choice[] = [];
+  let deck: FaultChoice[] = [];
   for (let remaining = count; remaining > 0; ) {
     if ((steps.length + 1) % SUSTAINED_EVERY === 0) {
       steps.push(
-        sustain(
-          sustainedChoices[Math.floor(steps.length / SUSTAINED_EVERY) % sustainedChoices.length] as Choice,
+        toSustainedStep(
+          sustainedChoices[
+            Math.floor(steps.length / SUSTAINED_EVERY) % sustainedChoices.length
+          ] as FaultChoice,
         ),
       );
       remaining -= 1;
@@ -109,7 +111,7 @@ export function planFaults(seed: number, count: number, targets: Targets): reado
     if (handicaps.length > 0 && (steps.length + 1) % DEGRADATION_EVERY === 0) {
       const degradation = handicaps[
         Math.floor(steps.length / DEGRADATION_EVERY) % handicaps.length
-      ] as Choice;
+      ] as FaultChoice;
       steps.push({ faults: [{ ...degradation, ms: 0 }], calmMs: 0, isSustained: true });
       remaining -= 1;
       continue;
@@ -118,7 +120,9 @@ export function planFaults(seed: number, count: number, targets: Targets): reado
       steps.length % period === 0 ? list[(steps.length / period) % list.length] : undefined;
     const slowFault =
       pickPeriodically(failovers, FAILOVER_EVERY) ?? pickPeriodically(vanishChoices, VANISH_EVERY);
-    const faults: Fault[] = slowFault ? [{ ...slowFault, ms: pickDurationMs(random, slowFault.kind) }] : [];
+    const faults: InjectedFault[] = slowFault
+      ? [{ ...slowFault, ms: pickDurationMs(random, slowFault.kind) }]
+      : [];
     for (
       const faultCount = slowFault ? 1 : Math.min(remaining, pickFaultCount(random));
       faults.length < faultCount;
@@ -134,7 +138,7 @@ export function planFaults(seed: number, count: number, targets: Targets): reado
   return steps;
 }
 
-export function sustain(choice: Choice): Step {
+export function toSustainedStep(choice: FaultChoice): FaultStep {
   return { faults: [{ ...choice, ms: SUSTAINED_MS }], calmMs: 0, isSustained: true };
 }
 
@@ -142,7 +146,12 @@ const pairWithKinds = (kinds: readonly FaultKind[]) => (target: string) =>
   kinds.map((kind) => ({ kind, target }));
 
 /** Leaves out the clients' own links, because Colonnade cannot see a request that never reaches it. */
-function listSustainableChoices({ parts, watchedLinks = [], lockable, obstacles = [] }: Targets): Choice[] {
+function listSustainableChoices({
+  parts,
+  watchedLinks = [],
+  lockable,
+  obstacles = [],
+}: FaultTargets): FaultChoice[] {
   return [
     ...parts.flatMap(pairWithKinds(['kill'])),
     ...watchedLinks.flatMap(pairWithKinds(['cut'])),
@@ -151,7 +160,7 @@ function listSustainableChoices({ parts, watchedLinks = [], lockable, obstacles 
   ];
 }
 
-function listFaultChoices({ parts, links, lockable }: Targets): Choice[] {
+function listFaultChoices({ parts, links, lockable }: FaultTargets): FaultChoice[] {
   return [
     ...parts.flatMap(pairWithKinds(['kill', 'restart', 'pause'])),
     ...links.flatMap(pairWithKinds(['cut', 'stall'])),

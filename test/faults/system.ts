@@ -1,12 +1,12 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { SERVER_PINGS } from '@colonnade/bus';
+import { SERVER_PING_CONFIG } from '@colonnade/bus';
 import {
   type ApiClient,
-  admitMaster,
   type BridgeClient,
   connectBridge,
   createApiClient,
+  createMasterRedisUser,
   type LaunchedService,
   registerMaster,
   type ServiceProcess,
@@ -16,23 +16,28 @@ import {
 import type { RunningServer } from '@colonnade/embedded/servers';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { writeKubeconfig } from '../support/fake-webhook.ts';
-import { nameDatabase } from '../support/mongo.ts';
+import { generateDatabaseName } from '../support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
 import type { HealthApi } from './checks/health.ts';
-import type { Handicap } from './cluster/half-broken.ts';
-import { untilReady } from './cluster/replicas.ts';
-import { type Link, openLink } from './link.ts';
-import type { Targets } from './schedule.ts';
-import { connectWitness, withWitness } from './witness.ts';
-import { type Bystander, createPublisher, type Obstacle, startAuditReceiver } from './workload/bystanders.ts';
+import type { Degradation } from './cluster/half-broken.ts';
+import { waitUntilReady } from './cluster/replicas.ts';
+import { openProxyLink, type ProxyLink } from './link.ts';
+import type { FaultTargets } from './schedule.ts';
+import { addObserverUser, connectNatsObserver } from './witness.ts';
+import {
+  type BackgroundClient,
+  createPublisher,
+  type Obstacle,
+  startAuditReceiver,
+} from './workload/bystanders.ts';
 import { createGuardedMinion, GUARDED_MASTER } from './workload/guarded.ts';
-import { HTTP_LIMIT_MS } from './workload/http.ts';
+import { HTTP_TIMEOUT_MS } from './workload/http.ts';
 
 export type StoreKind = 'sqlite' | 'mongo';
 
 /** A complete Colonnade, as its clients and the checks see it. */
-export type Observed = {
+export type ObservedSystem = {
   auditLog: string;
   /** The API as operators reach it, through a breakable link. */
   api: Pick<ApiClient, 'send'>;
@@ -47,20 +52,20 @@ export type Observed = {
 };
 
 /** A complete Colonnade whose processes can be killed and whose connections can be broken. */
-export type System = Observed & {
+export type SystemUnderTest = ObservedSystem & {
   /** Contains the services' logs in `logs`, and the files in `targets.lockable`. */
   dir: string;
   services: readonly ServiceProcess[];
   parts: ReadonlyMap<string, RunningServer>;
-  links: ReadonlyMap<string, Link>;
-  targets: Targets;
+  links: ReadonlyMap<string, ProxyLink>;
+  targets: FaultTargets;
   /** Has one entry for each of `targets.groups`. */
   leaders: ReadonlyMap<string, FindLeader>;
   /** Has one entry for each of `targets.obstacles`. */
   obstacles: ReadonlyMap<string, Obstacle>;
   /** Has one entry for each of `targets.handicaps`. */
-  handicaps: readonly Handicap[];
-  bystanders: readonly Bystander[];
+  handicaps: readonly Degradation[];
+  bystanders: readonly BackgroundClient[];
   /** Every pillar-api, bypassing the links. */
   healthApis: readonly HealthApi[];
 };
@@ -78,7 +83,7 @@ export const ELECTION_TIMEOUT_MS = 2000;
  * Starts one NATS, one Redis, two mergers and one of each other service.
  * @param owner takes ownership of all resources, including those opened later
  */
-export async function startSystem(store: StoreKind, owner: AsyncDisposableStack): Promise<System> {
+export async function startSystem(store: StoreKind, owner: AsyncDisposableStack): Promise<SystemUnderTest> {
   const dir = owner.use(await tempDir('faults')).path;
   const tmpDir = path.join(dir, 'tmp');
   await mkdir(tmpDir);
@@ -86,11 +91,11 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
     store === 'mongo'
       ? owner.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }))
       : undefined;
-  const links = new Map<string, Link>();
-  const ensureLink = async (name: string, port: number): Promise<Link> => {
+  const links = new Map<string, ProxyLink>();
+  const ensureLink = async (name: string, port: number): Promise<ProxyLink> => {
     const existing = links.get(name);
     if (existing !== undefined) return existing;
-    const link = owner.use(await openLink(port));
+    const link = owner.use(await openProxyLink(port));
     links.set(name, link);
     return link;
   };
@@ -111,7 +116,7 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
   const observer = await addNatsObserver(stack);
   owner.defer(() => observer.close());
   const services = [stack.kms, stack.sink, stack.hooks, stack.api, ...stack.mergers];
-  await untilReady(services);
+  await waitUntilReady(services);
   const apiLink = await ensureLink('operator-api', Number(new URL(stack.api.url).port));
   const { adminToken } = stack.secrets;
   const parts = collectParts(stack, mongo);
@@ -124,7 +129,7 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
   const directApi = createApiClient(stack.api.url, adminToken);
   const addMaster = async (id: string) => {
     const credentials = await registerMaster(directApi, id, []);
-    await admitMaster(stack.redis, credentials);
+    await createMasterRedisUser(stack.redis, credentials);
     const { port } = await ensureLink(`${id}-redis`, stack.redis.port);
     const { redisUser: username, redisPassword: password, master, token } = credentials;
     return owner.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
@@ -145,12 +150,12 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
     obstacles,
     handicaps: [],
     bystanders: [guarded, receiver, await createPublisher(directApi)],
-    healthApis: [createApiClient(stack.api.url, adminToken, { timeoutMs: HTTP_LIMIT_MS })],
+    healthApis: [createApiClient(stack.api.url, adminToken, { timeoutMs: HTTP_TIMEOUT_MS })],
     witness: observer,
     addMaster,
     directApi,
     leaders: new Map(),
-    api: createApiClient(`http://127.0.0.1:${apiLink.port}`, adminToken, { timeoutMs: HTTP_LIMIT_MS }),
+    api: createApiClient(`http://127.0.0.1:${apiLink.port}`, adminToken, { timeoutMs: HTTP_TIMEOUT_MS }),
     folders: [dir, ...(mongo?.members ?? []).map((member) => member.dir)],
   };
 }
@@ -159,9 +164,9 @@ export async function startSystem(store: StoreKind, owner: AsyncDisposableStack)
 function createEnv(
   tmpDir: string,
   mongo: ReplicaSet | undefined,
-  ensureLink: (name: string, port: number) => Promise<Link>,
+  ensureLink: (name: string, port: number) => Promise<ProxyLink>,
 ) {
-  const storeUrl = mongo?.url.replace('/?', `/${nameDatabase()}?`);
+  const storeUrl = mongo?.url.replace('/?', `/${generateDatabaseName()}?`);
   return async ({ name, index, nats, redis }: LaunchedService): Promise<Record<string, string>> => {
     const processName = index === 0 ? name : `${name}-${index}`;
     const env: Record<string, string> = { TMPDIR: tmpDir };
@@ -202,7 +207,7 @@ function collectParts(stack: Stack, mongo: ReplicaSet | undefined): ReadonlyMap<
 
 async function addNatsObserver(stack: Stack): Promise<NatsConnection> {
   const file = path.join(stack.dir, 'nats', 'nats.conf');
-  await writeFile(file, withWitness(await readFile(file, 'utf8')) + SERVER_PINGS);
+  await writeFile(file, addObserverUser(await readFile(file, 'utf8')) + SERVER_PING_CONFIG);
   await stack.nats.restart();
-  return await connectWitness(stack.nats.url);
+  return await connectNatsObserver(stack.nats.url);
 }

@@ -8,15 +8,15 @@ const pass = randomUUID();
  * Adds a user with full permissions to a NATS configuration, because none of Colonnade's own users can read every
  * stream.
  */
-export function withWitness(configText: string): string {
+export function addObserverUser(configText: string): string {
   return configText.replace('users: [', `users: [\n      { user: "${user}", password: "${pass}" }`);
 }
 
 /**
- * Connects as the user that `withWitness` adds.
+ * Connects as the user that `addObserverUser` adds.
  * @param urls a comma-separated list
  */
-export function connectWitness(urls: string): Promise<NatsConnection> {
+export function connectNatsObserver(urls: string): Promise<NatsConnection> {
   const reconnectForever = { maxReconnectAttempts: -1, reconnectTimeWait: 100, ignoreAuthErrorAbort: true };
   return connect({ servers: urls.split(','), user, pass, ...reconnectForever });
 }

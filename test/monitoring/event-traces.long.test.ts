@@ -11,12 +11,12 @@ import { jetstream } from '@nats-io/jetstream';
 import { headers } from '@nats-io/transport-node';
 import { createTraceState, propagation, ROOT_CONTEXT, trace } from '@opentelemetry/api';
 import { NodeSDK } from '@opentelemetry/sdk-node';
-import { programOf } from '../../packages/service-kit/src/programs.ts';
+import { getProgramPath } from '../../packages/service-kit/src/programs.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { eventually } from '../events/patience.ts';
-import { outsideOf } from '../events/world.ts';
-import { attributesOf, startSpanCollector } from '../support/span-collector.ts';
-import { stackForTests } from '../support/stack.ts';
+import { createExchangeTestClient } from '../events/world.ts';
+import { getSpanAttributes, startSpanCollector } from '../support/span-collector.ts';
+import { startTestStack } from '../support/stack.ts';
 
 type Carrier = Record<string, string>;
 
@@ -29,7 +29,7 @@ const webhook = createServer((request, response) => {
 }).listen(0, '127.0.0.1');
 await once(webhook, 'listening');
 const origin = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}`;
-const world = await stackForTests({
+const world = await startTestStack({
   exchangePort: 0,
   env: { ...collector.env, WEBHOOK_ORIGINS: origin, DELIVERY_ATTEMPTS_S: '2,60' },
 });
@@ -38,7 +38,7 @@ const sdk = new NodeSDK({ serviceName: 'app', metricReaders: [], logRecordProces
 sdk.start();
 const tracer = trace.getTracer('app');
 
-const { admin, register } = outsideOf(world.stack);
+const { admin, register } = createExchangeTestClient(world.stack);
 const events = ['shop:*', 'pillar.created'];
 const shop = await register('shop', { types: [{ type: 'order' }] });
 const poller = await register('poller', { subscription: { events } });
@@ -96,7 +96,7 @@ function publishOverNats(body: object, carrier: Carrier = {}): Promise<unknown> 
 async function publishWithCli({ traceparent, tracestate }: Carrier): Promise<unknown> {
   const keyFile = path.join(world.stack.hooksDir, '..', 'shop.key');
   await writeFile(keyFile, shop.key, { mode: 0o600 });
-  const args = [programOf('colonnade'), 'events', 'publish', 'order', '--key-file', keyFile];
+  const args = [getProgramPath('colonnade'), 'events', 'publish', 'order', '--key-file', keyFile];
   const env = { COLONNADE_URL: world.stack.api.url, TRACEPARENT: traceparent, TRACESTATE: tracestate };
   return await promisify(execFile)(process.execPath, args, { env });
 }
@@ -147,7 +147,7 @@ test('each delivery attempt has a span, and a failure is logged with the trace',
     eventually(`attempt ${number} for ${subscriber}`, async () =>
       collector.spans
         .filter((span) => span.traceId === traceId)
-        .map(attributesOf)
+        .map(getSpanAttributes)
         .find(
           (attributes) =>
             attributes['colonnade.subscriber'] === subscriber && attributes['colonnade.attempt'] === number,

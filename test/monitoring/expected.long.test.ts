@@ -8,11 +8,11 @@ import { type AddressInfo, createServer } from 'node:net';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { AUDIT_STREAM, auditSubject, type HealthReport, mergerAclRules } from '@colonnade/contracts';
+import { AUDIT_STREAM, auditSubject, buildMergerAclRules, type HealthReport } from '@colonnade/contracts';
 import { startService } from '@colonnade/embedded';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { createSentinel } from '../../services/pillar-merger/src/bridge/redis.ts';
-import { cliProgram } from '../support/bundles.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { startHealthApi } from '../support/health.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { startRealBus } from '../support/real-bus.ts';
@@ -21,7 +21,7 @@ import { startReplicaSet } from '../support/replica-set.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const CLI = cliProgram();
+const CLI = getCliPath();
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -133,7 +133,7 @@ test('a service with fewer processes than deploy recorded', async () => {
 
 test('a Redis replica and a Sentinel that have died, even if the Sentinels may not list replicas', async () => {
   await using redis = await startRedisWithSentinels(dir, [
-    `user merger ${mergerAclRules('secret').join(' ')}`,
+    `user merger ${buildMergerAclRules('secret').join(' ')}`,
   ]);
   await using _merger = await start('pillar-merger', {
     STORE_PATH: storePath,

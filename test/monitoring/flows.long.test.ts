@@ -8,12 +8,12 @@ import path from 'node:path';
 import { after, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { findOnPath } from '@colonnade/embedded/servers';
-import { launchBrowser, openTab, withoutBrowser } from '../console/browser.ts';
-import { outsideOf } from '../events/world.ts';
-import { cliProgram } from '../support/bundles.ts';
-import { startWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
-import { watchHealth } from '../support/health.ts';
-import { stackForTests } from '../support/stack.ts';
+import { browserSkipReason, launchBrowser, openTab } from '../console/browser.ts';
+import { createExchangeTestClient } from '../events/world.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { startFakeWebhook, writeKubeconfig } from '../support/fake-webhook.ts';
+import { createHealthClient } from '../support/health.ts';
+import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -25,7 +25,7 @@ const withoutPromtool =
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const { path: dir } = resources.use(await tempDir('flows'));
-const receiver = resources.use(await startWebhook());
+const receiver = resources.use(await startFakeWebhook());
 const shop = { status: 500, missing: new Set<unknown>() };
 const shopServer = resources.use(
   createServer((request, response) => {
@@ -42,7 +42,7 @@ const writePolicy = (level: string) =>
 await writePolicy('Metadata');
 const auditWebhookFile = await writeKubeconfig(dir, { server: `${receiver.url}/hunter2` });
 const world = resources.use(
-  await stackForTests({
+  await startTestStack({
     auditPolicyFile,
     auditWebhookFile,
     exchangePort: 0,
@@ -56,9 +56,9 @@ const world = resources.use(
 );
 const { stack } = world;
 const { adminToken } = stack.secrets;
-const { admin, register } = outsideOf(stack);
+const { admin, register } = createExchangeTestClient(stack);
 await register('shop', { subscription: { events: ['pillar.*'], webhook: shopUrl } });
-const { lines, warnings, untilNamed } = watchHealth(stack.api.url, adminToken);
+const { lines, warnings, untilNamed } = createHealthClient(stack.api.url, adminToken);
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), { limitMs: 180_000, everyMs: 1000 });
 const waitUntilCleared = (line: RegExp) =>
@@ -71,7 +71,7 @@ function runCli(...args: string[]): Promise<{ code?: number; stdout: string; std
     COLONNADE_NATS_URL: stack.nats.url,
     COLONNADE_NATS_NKEY_FILE: stack.secrets.busNkeyFiles.operator,
   };
-  return run(process.execPath, [cliProgram(), ...args], { env }).catch((error) => error);
+  return run(process.execPath, [getCliPath(), ...args], { env }).catch((error) => error);
 }
 
 /** Returns everything that `status` prints when it must judge by itself. */
@@ -116,9 +116,9 @@ describe('flows', { concurrency: true }, () => {
     await t.test('Prometheus alerts', { skip: withoutPromtool }, async () => {
       await waitUntilPasses('the alert', () => lines().then(() => assertWebhookAlerts(1)));
     });
-    await using browser = withoutBrowser ? undefined : await launchBrowser();
+    await using browser = browserSkipReason ? undefined : await launchBrowser();
     const tab = browser && (await openTab(browser, stack.api.url));
-    await t.test('the console shows it', { skip: withoutBrowser }, async () => {
+    await t.test('the console shows it', { skip: browserSkipReason }, async () => {
       await tab?.signIn(adminToken, 'health');
       await tab?.sees(problem);
       await tab?.sees(/ECONNREFUSED/u);
@@ -133,7 +133,7 @@ describe('flows', { concurrency: true }, () => {
     await t.test('the alert ends', { skip: withoutPromtool }, async () => {
       await waitUntilPasses('no alert', () => lines().then(() => assertWebhookAlerts(0)));
     });
-    await t.test('the console clears', { skip: withoutBrowser }, async () => {
+    await t.test('the console clears', { skip: browserSkipReason }, async () => {
       await tab?.page.getByText(problem).first().waitFor({ state: 'detached' });
     });
   });

@@ -3,11 +3,18 @@ import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { namesOf, nextStamp } from '../../packages/audit-log/src/files.ts';
-import { ANY, ask, NEW, ok, propose, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import { getLogFileNames, getNextRotationStamp } from '../../packages/audit-log/src/files.ts';
+import {
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  propose,
+  sendAs,
+  sendOk,
+} from '../../services/pillar-api/test/reviewers.ts';
 import { createFaultyHost } from '../support/faulty-host.ts';
-import { watchHealth } from '../support/health.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createHealthClient } from '../support/health.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -19,38 +26,39 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const host = resources.use(await createFaultyHost(resources.use(await tempDir('growth')).path, {}));
 const world = resources.use(
-  await stackForTests({ env: { ...host.env, ...RETENTION_ENV, REQUEST_BUDGET_MS: '30000' } }),
+  await startTestStack({ env: { ...host.env, ...RETENTION_ENV, REQUEST_BUDGET_MS: '30000' } }),
 );
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
-const { report, lines, warnings } = watchHealth(admin.url, admin.token);
+const { report, lines, warnings } = createHealthClient(admin.url, admin.token);
 await world.addMaster('lab');
-await writeEstate(world.api).collection('web');
-await writeEstate(world.api).minion('lab', 'web-1', ['web']);
-await ok(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
-await ok(admin, 'PUT /review', { enabled: true }, ANY);
+await createEstateWriter(world.api).collection('web');
+await createEstateWriter(world.api).minion('lab', 'web-1', ['web']);
+await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
 
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), { limitMs: 60_000, everyMs: 250 });
 const list = async (route: string, field = 'id') =>
-  ((await ok(admin, `GET ${route}`)).items as Row[]).map((row) => row[field]).sort();
-const isInKms = ({ id }: Row) => existsSync(path.join(stack.dir, 'kms', 'readers', `${id}.json`));
+  ((await sendOk(admin, `GET ${route}`)).items as JsonRow[]).map((row) => row[field]).sort();
+const isInKms = ({ id }: JsonRow) => existsSync(path.join(stack.dir, 'kms', 'readers', `${id}.json`));
 const createToken = async (sub: string, expires_in_s = 3600) => {
-  const { id, token } = await ok(admin, 'POST /tokens', { sub, roles: ['admin'], expires_in_s });
+  const { id, token } = await sendOk(admin, 'POST /tokens', { sub, roles: ['admin'], expires_in_s });
   return { id, token, url: admin.url };
 };
 
 async function createTask(overrides = {}): Promise<unknown> {
   const pillars = [{ name: 'password', value: 'correct horse', is_secret: true }];
-  return (await ok(admin, 'POST /tasks', { tpl_id: 'deploy', collections: ['web'], pillars, ...overrides }))
-    .id;
+  return (
+    await sendOk(admin, 'POST /tasks', { tpl_id: 'deploy', collections: ['web'], pillars, ...overrides })
+  ).id;
 }
 
 async function advanceTime(ms: number): Promise<void> {
   await host.passTime(ms);
   await waitUntilPasses('the new date', async () => {
     assert.ok(host.nowMs() - Date.parse((await report()).at) < HOUR_MS);
-    await ok(admin, 'GET /keys');
+    await sendOk(admin, 'GET /keys');
   });
 }
 
@@ -64,20 +72,23 @@ const waitForSweep = (assertion: () => Promise<void>) =>
   );
 
 test('a service that runs out of enrollments is a warning, which names one to delete', async () => {
-  await ok(admin, 'POST /services', { id: 'shop', types: [] });
-  const enroll = () => ok(admin, 'POST /services/shop/enrolments');
+  await sendOk(admin, 'POST /services', { id: 'shop', types: [] });
+  const enroll = () => sendOk(admin, 'POST /services/shop/enrolments');
   const first = await enroll();
-  await ok({ ...admin, token: first.token }, 'POST /identity/enrol');
+  await sendOk({ ...admin, token: first.token }, 'POST /identity/enrol');
   for (let count = 1; count < 13; count++) await enroll();
   const warning = new RegExp(`shop has 13 of its 16 enrollments.*service unenrol shop ${first.id}`, 'u');
   await waitUntilPasses('the warning', async () => assert.match(await warnings(), warning));
-  await ok(admin, `DELETE /services/shop/enrolments/${first.id}`);
+  await sendOk(admin, `DELETE /services/shop/enrolments/${first.id}`);
   assert.doesNotMatch(await warnings(), /enrollments/u);
 });
 
 test('an audit log that will not reach its configured age is a warning', async () => {
   for (let days = 1; days <= 10; days++)
-    await writeFile(namesOf(stack.auditLog).rotatedAt(nextStamp([], host.nowMs() - days * DAY_MS)), '');
+    await writeFile(
+      getLogFileNames(stack.auditLog).rotatedAt(getNextRotationStamp([], host.nowMs() - days * DAY_MS)),
+      '',
+    );
   const warning = /about 11\d days instead of 366.*AUDIT_LOG_MAXBACKUP to \d{3}/u;
   await waitUntilPasses('the warning', async () => assert.match(await warnings(), warning));
   assert.doesNotMatch(await lines(), /AUDIT_LOG_MAXBACKUP/u);
@@ -100,18 +111,18 @@ test('retention waits until a new date has held for a day', async () => {
 test('retention deletes old tasks, tokens and pending minions, and keeps whatever is still needed', async () => {
   const [endedTask, liveTask] = [await createTask(), await createTask()];
   const recent = await createTask({ expires_in_s: 3 * 86_400 - 3600 });
-  await ok(admin, `POST /tasks/${endedTask}/state`, { state: 'succeeded' });
+  await sendOk(admin, `POST /tasks/${endedTask}/state`, { state: 'succeeded' });
   const [idle, valid] = [await createToken('idle'), await createToken('valid', 30 * 86_400)];
   const presented = await createToken('presented');
-  await ok(await createToken('maker'), 'POST /tokens', { sub: 'made', roles: ['viewer'] });
+  await sendOk(await createToken('maker'), 'POST /tokens', { sub: 'made', roles: ['viewer'] });
   await propose(await createToken('author'), 'web');
   for (const id of ['web-1', 'stranger'])
-    await ok(admin, 'POST /inventories', { master: 'lab', minion_id: id, hostname: id });
-  await ok(admin, 'PUT /protections/web', { collection: 'web', approvers: ['valid'] }, NEW);
+    await sendOk(admin, 'POST /inventories', { master: 'lab', minion_id: id, hostname: id });
+  await sendOk(admin, 'PUT /protections/web', { collection: 'web', approvers: ['valid'] }, IF_ABSENT);
 
   for (let round = 0; round < 2; round++) {
     await advanceTime(1.5 * DAY_MS);
-    assert.equal((await ask(presented, 'GET /whoami')).status, 401);
+    assert.equal((await sendAs(presented, 'GET /whoami')).status, 401);
   }
   await waitForSweep(async () => {
     assert.deepEqual(await list('/tasks'), [liveTask, recent].sort());

@@ -10,30 +10,36 @@ import {
   auditSubject,
   type BusUser,
   createBridgeKey,
+  derivePublicBridgeKey,
   inboxPrefix,
   KMS_BARRIER_SUBJECT,
   KMS_USED_PREFIX,
-  publicBridgeKey,
   SHARED_FILES_PREFIX,
   taskStateSubject,
 } from '@colonnade/contracts';
-import { admitMaster, connectBridge, createApiClient, registerMaster, startStack } from '@colonnade/embedded';
+import {
+  connectBridge,
+  createApiClient,
+  createMasterRedisUser,
+  registerMaster,
+  startStack,
+} from '@colonnade/embedded';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
-import { examineBridgeKeys, mastersLosingKey } from '../../packages/deploy/src/bridge-key-uses.ts';
+import { checkBridgeKeys, listMastersLosingKey } from '../../packages/deploy/src/bridge-key-uses.ts';
 import { openInstallation } from '../../packages/deploy/src/index.ts';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
-import { createVitalsReader, listServers } from '../../packages/service-kit/src/vitals.ts';
-import { makeCa } from '../../services/tls-rotator/test/pki.ts';
-import { outsideOf } from '../events/world.ts';
-import { cliProgram } from '../support/bundles.ts';
-import { watchHealth } from '../support/health.ts';
-import { natsForTests } from '../support/servers.ts';
-import { skipWithoutMount, smallDisk } from '../support/small-disk.ts';
+import { createVitalsReader, parseTlsServers } from '../../packages/service-kit/src/vitals.ts';
+import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
+import { createExchangeTestClient } from '../events/world.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { createHealthClient } from '../support/health.ts';
+import { startTestNats } from '../support/servers.ts';
+import { mountSmallDisk, skipWithoutMount } from '../support/small-disk.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const CLI = cliProgram();
+const CLI = getCliPath();
 const DAY_MS = 86_400_000;
 const MIB = 1024 * 1024;
 const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
@@ -41,8 +47,8 @@ const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const scratchDir = resources.use(await tempDir('health')).path;
-const { path: dir } = resources.use(skipWithoutMount() ? await tempDir('stack') : await smallDisk(128));
-const ca = makeCa(scratchDir, 'Own CA');
+const { path: dir } = resources.use(skipWithoutMount() ? await tempDir('stack') : await mountSmallDisk(128));
+const ca = createTestCa(scratchDir, 'Own CA');
 const ingest = ca.issue('ingest');
 const sinkEnv = { INGEST_TLS_CERT_FILE: ingest.certFile };
 const apiEnv = { INBOX_EVENTS: '10', OUTBOX_MAX_AGE_MS: '5000', MASTER_SILENCE_S: '8' };
@@ -72,7 +78,7 @@ const stack = resources.use(
     }),
   }),
 );
-const { admin, register } = outsideOf(stack);
+const { admin, register } = createExchangeTestClient(stack);
 const getNkeySeed = (user: BusUser) => stack.secrets.busNkeys[user].seed;
 const connectAs = async (user: BusUser) =>
   resources.adopt(
@@ -88,7 +94,11 @@ const login = { servers: stack.nats.url, nkeySeed: getNkeySeed('provisioner'), n
 const provisioner = resources.use(await connectBus({ ...login, user: 'provisioner' }));
 const { streams } = await jetstreamManager(await connectAs('provisioner'), { checkAPI: false });
 
-const { lines, untilNamed, warnings: readWarnings } = watchHealth(stack.api.url, stack.secrets.adminToken);
+const {
+  lines,
+  untilNamed,
+  warnings: readWarnings,
+} = createHealthClient(stack.api.url, stack.secrets.adminToken);
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), LONG_WAIT);
 const waitUntilCleared = (line: RegExp) =>
@@ -191,7 +201,7 @@ test('certificates, tokens and a backup that are about to expire, and a master t
     'salt',
     [],
   );
-  await admitMaster(stack.redis, credentials);
+  await createMasterRedisUser(stack.redis, credentials);
   const { token } = await admin('POST /masters/salt/tokens', { token_lifetime_s: 86_400 });
   const { redisUser: username, redisPassword: password } = credentials;
   const { host, port } = stack.redis;
@@ -225,7 +235,7 @@ test('a reference into a whole secret that only a merge can detect as broken, un
     'refs',
     [],
   );
-  await admitMaster(stack.redis, credentials);
+  await createMasterRedisUser(stack.redis, credentials);
   const { redisUser: username, redisPassword: password, token } = credentials;
   const { host, port } = stack.redis;
   await using bridge = connectBridge({ host, port, username, password, master: 'refs', token });
@@ -260,11 +270,11 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
     'late',
     [],
   );
-  await admitMaster(stack.redis, credentials);
+  await createMasterRedisUser(stack.redis, credentials);
   const { redisUser: username, redisPassword: password, token } = credentials;
   const { host, port } = stack.redis;
   const requestWithKey = async (key: string) => {
-    const bridgeKey = publicBridgeKey(key, 'the key');
+    const bridgeKey = derivePublicBridgeKey(key, 'the key');
     await using bridge = connectBridge({ host, port, username, password, master: 'late', token, bridgeKey });
     await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
   };
@@ -283,11 +293,11 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
   ] as const;
   const waitForApplyWarning = (masters: string[]) =>
     waitUntilPasses('the question of apply', async () =>
-      assert.deepEqual(await mastersLosingKey(site, installed, []), masters),
+      assert.deepEqual(await listMastersLosingKey(site, installed, []), masters),
     );
   const waitForDoctorFinding = (expected: RegExp) =>
     waitUntilPasses(`doctor to say ${expected}`, async () => {
-      const [finding] = await examineBridgeKeys(stack.api.url, Promise.resolve(site));
+      const [finding] = await checkBridgeKeys(stack.api.url, Promise.resolve(site));
       assert.match(`${finding?.ok ? 'passes' : 'fails'}: ${finding?.detail}`, expected);
     });
 
@@ -368,10 +378,10 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
 
 test('a service reads the certificate that its NATS server presents', async () => {
   const { certFile, keyFile } = issueCertExpiringIn(3);
-  await using nats = await natsForTests({
+  await using nats = await startTestNats({
     configText: `tls { cert_file: "${certFile}", key_file: "${keyFile}" }`,
   });
-  const servers = listServers('NATS', nats.url, 4222).map((server) => ({ ...server, greets: true }));
+  const servers = parseTlsServers('NATS', nats.url, 4222).map((server) => ({ ...server, greets: true }));
   const read = createVitalsReader({ servers, certificateFiles: [ca.certFile] });
   await waitUntilPasses('both certificates', async () => {
     const { certificates = [] } = await read();

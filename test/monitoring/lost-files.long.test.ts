@@ -5,21 +5,21 @@ import { rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import type { HealthProblem } from '@colonnade/contracts';
-import { cliProgram } from '../support/bundles.ts';
-import { watchHealth } from '../support/health.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { createHealthClient } from '../support/health.ts';
 import { soakTest } from '../support/soak-test.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 2000 };
 
-const world = await stackForTests();
+const world = await startTestStack();
 after(() => world[Symbol.asyncDispose]());
 const { stack, api } = world;
 const { secrets } = stack;
 const services = [stack.kms, stack.api, stack.sink, stack.hooks, ...stack.mergers];
-const health = watchHealth(stack.api.url, secrets.adminToken);
+const health = createHealthClient(stack.api.url, secrets.adminToken);
 const env = {
   HOME: stack.dir,
   COLONNADE_URL: stack.api.url,
@@ -28,7 +28,7 @@ const env = {
   COLONNADE_NATS_NKEY_FILE: secrets.busNkeyFiles.operator,
 };
 const colonnade = (...args: string[]) =>
-  runInPipe([process.execPath, cliProgram(), ...args], { env, cwd: stack.dir });
+  runInPipe([process.execPath, getCliPath(), ...args], { env, cwd: stack.dir });
 
 const fetchHealthProblems = async () => (await health.report()).problems;
 const fetchStatusProblems = async (): Promise<HealthProblem[]> =>
@@ -60,7 +60,7 @@ async function followAndRestart(advice: readonly string[]): Promise<void> {
 
 /** Stores a secret, and returns a function that checks that it can still be read. */
 async function storeSecret(name: string) {
-  const { pid } = await writeEstate(api).pillar({ tgt_type: 'root' }, name, `value of ${name}`, true);
+  const { pid } = await createEstateWriter(api).pillar({ tgt_type: 'root' }, name, `value of ${name}`, true);
   return async () => {
     const { value } = await waitFor(name, () => api.call('POST', `/pillars/${pid}/reveal`), LONG_WAIT);
     assert.equal((value as { value: string }).value, `value of ${name}`);

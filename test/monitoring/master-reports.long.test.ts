@@ -6,12 +6,12 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { BRIDGE_FIELD, bridgeReplyKey, bridgeRequestKey } from '@colonnade/contracts';
 import { Redis } from 'ioredis';
-import { ask, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import { type JsonRow, sendAs, sendOk } from '../../services/pillar-api/test/reviewers.ts';
 import { areGenerationsIdle } from '../e2e/generations-idle.ts';
 import { createFaultyHost } from '../support/faulty-host.ts';
-import { watchHealth } from '../support/health.ts';
+import { createHealthClient } from '../support/health.ts';
 import { ensureVenv } from '../support/python.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -25,11 +25,11 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const dir = resources.use(await tempDir('master-reports')).path;
 const clock = resources.use(await createFaultyHost(dir, {}));
-const world = resources.use(await stackForTests({ env: { ...clock.env, GENERATION_DEBOUNCE_MS: '50' } }));
+const world = resources.use(await startTestStack({ env: { ...clock.env, GENERATION_DEBOUNCE_MS: '50' } }));
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
-const estate = writeEstate(world.api);
-const health = watchHealth(admin.url, admin.token);
+const estate = createEstateWriter(world.api);
+const health = createHealthClient(admin.url, admin.token);
 const [lab, other] = [await world.addMaster('lab'), await world.addMaster('other')];
 const { host: redisHost, port } = stack.redis;
 const login = { host: redisHost, port, username: lab.redisUser, password: lab.redisPassword };
@@ -58,9 +58,9 @@ const runUntilSuccess = (host: string, step?: Step) =>
 const keyFile = (host: string, id = '') => path.join(dir, host, 'minions', id);
 const clearMarks = (host: string) =>
   rm(path.join(dir, host, 'colonnade-marks'), { recursive: true, force: true });
-const fetchMinion = (id: string) => ok(admin, `GET /masters/lab/minions/${id}`);
+const fetchMinion = (id: string) => sendOk(admin, `GET /masters/lab/minions/${id}`);
 const list = async (query: string) =>
-  ((await ok(admin, `GET /minions?${query}`)).items as Row[]).map(({ id }) => id);
+  ((await sendOk(admin, `GET /minions?${query}`)).items as JsonRow[]).map(({ id }) => id);
 const waitUntilListed = (query: string, ids: string[]) =>
   waitUntilPasses(query, async () => assert.deepEqual(await list(query), ids));
 const waitForWarning = (line: RegExp) =>
@@ -114,7 +114,7 @@ test('a minion is gone once both hosts lack its key, and an empty folder proves 
   assert.deepEqual([await list('gone=true'), await list('rekeyed=true')], [['old'], []]);
   await waitUntilListed('state=current', MINIONS);
   await waitUntilListed('state=current&gone=false', ['db', 'web']);
-  assert.equal((await ask(admin, 'GET /minions?gone=yes')).status, 422);
+  assert.equal((await sendAs(admin, 'GET /minions?gone=yes')).status, 422);
 });
 
 test('only a request with an accepted key brings it back, and a new key warns until its secrets change', async () => {
@@ -202,7 +202,7 @@ test('a lost refresh is handed back after ten minutes, and is a warning after an
   await waitUntilListed('state=behind', MINIONS);
   await waitUntilPasses('the refresh', async () => {
     const { lacks_generation: id } = await fetchMinion('web');
-    assert.equal((await ok(admin, `GET /generations/${id}`)).refresh, 'notified');
+    assert.equal((await sendOk(admin, `GET /generations/${id}`)).refresh, 'notified');
   });
   await rm(keyFile('a', 'old'));
   await waitUntilPasses('nothing to repair', async () => assert.deepEqual((await run('a')).behind, []));

@@ -4,14 +4,21 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, test } from 'node:test';
 import { connectBus } from '@colonnade/bus';
-import { estateNoteOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
-import { admitMaster, startService } from '@colonnade/embedded';
+import { estateRecordOutcomes, type HealthReport, LIMITS, startCall } from '@colonnade/contracts';
+import { createMasterRedisUser, startService } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { runInProcess } from '../../packages/cli/test/in-process.ts';
-import { ANY, ask, createToken, NEW, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import {
+  createToken,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from '../../services/pillar-api/test/reviewers.ts';
 import { areGenerationsIdle } from '../e2e/generations-idle.ts';
-import { watchHealth } from '../support/health.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createHealthClient } from '../support/health.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { installRelease, RELEASES } from '../upgrade/release.ts';
 
@@ -19,19 +26,21 @@ const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const world = resources.use(await stackForTests({ syncAlways: true, env: { GENERATION_DEBOUNCE_MS: '50' } }));
+const world = resources.use(
+  await startTestStack({ syncAlways: true, env: { GENERATION_DEBOUNCE_MS: '50' } }),
+);
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
-const estate = writeEstate(world.api);
+const estate = createEstateWriter(world.api);
 const bridge = world.bridge(await world.addMaster('lab'));
-const { lines, untilNamed } = watchHealth(admin.url, admin.token);
+const { lines, untilNamed } = createHealthClient(admin.url, admin.token);
 
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), LONG_WAIT);
 const waitUntilCleared = (line: RegExp) =>
   waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
 const waitUntilIdle = () => waitFor('the generations to end', () => areGenerationsIdle(world.api), LONG_WAIT);
-const readHealth = async () => (await ok(admin, 'GET /health')) as unknown as HealthReport;
+const readHealth = async () => (await sendOk(admin, 'GET /health')) as unknown as HealthReport;
 const refresh = (minionId: string) =>
   waitUntilPasses(`a pillar for ${minionId}`, async () =>
     assert.ok((await bridge.ask({ minionId, pillarenv: 'auto' })).ok),
@@ -40,7 +49,8 @@ const refresh = (minionId: string) =>
 /** Waits until exactly these minions are in a state other than `current`. */
 const waitForStates = (expected: Record<string, string>) =>
   waitUntilPasses(JSON.stringify(expected), async () => {
-    const items = (await ok(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items as Row[];
+    const items = (await sendOk(admin, 'GET /minions?state=behind,failed,rejected,unknown'))
+      .items as JsonRow[];
     assert.deepEqual(Object.fromEntries(items.map(({ id, state }) => [id, state])), expected);
   });
 
@@ -49,7 +59,7 @@ const refreshUntilCurrent = (...minions: string[]) =>
   waitUntilPasses('all minions to be current', async () => {
     for (const id of minions) await refresh(id);
     assert.ok(await areGenerationsIdle(world.api));
-    assert.deepEqual((await ok(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items, []);
+    assert.deepEqual((await sendOk(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items, []);
   });
 
 function tryRun(line: string, token = admin.token) {
@@ -78,12 +88,12 @@ test("only a changed collection's members fall behind, and each is current after
     assert.match(await run('health'), /^problems +0\n.*\nminions +1 current, 2 behind\n/su),
   );
   await waitUntilPasses('two pages', async () => {
-    const first = await ok(admin, 'GET /masters/lab/minions?state=behind&limit=1');
-    const second = await ok(
+    const first = await sendOk(admin, 'GET /masters/lab/minions?state=behind&limit=1');
+    const second = await sendOk(
       admin,
       `GET /masters/lab/minions?state=behind&limit=1&cursor=${first.next_cursor}`,
     );
-    const ids = [first, second].flatMap(({ items }) => (items as Row[]).map(({ id }) => id));
+    const ids = [first, second].flatMap(({ items }) => (items as JsonRow[]).map(({ id }) => id));
     assert.deepEqual([ids, second.next_cursor], [['web-1', 'web-2'], null]);
   });
   await refresh('web-1');
@@ -96,7 +106,7 @@ test("only a changed collection's members fall behind, and each is current after
   );
   await refresh('web-2');
   await waitForStates({});
-  assert.equal((await ask(admin, 'GET /minions?state=late')).status, 422);
+  assert.equal((await sendAs(admin, 'GET /minions?state=late')).status, 422);
 });
 
 test('an empty list of states succeeds only if there were minions to judge', async () => {
@@ -104,7 +114,7 @@ test('an empty list of states succeeds only if there were minions to judge', asy
   await estate.collection('new');
   await estate.minion('lab', 'new-1', ['new']);
   const scoped_roles = [{ role: 'viewer', collections: ['web'] }];
-  const team = String((await ok(admin, 'POST /tokens', { sub: 'team', scoped_roles })).token);
+  const team = String((await sendOk(admin, 'POST /tokens', { sub: 'team', scoped_roles })).token);
   for (const [options, expectedCode, note, token] of [
     ['--state failed --collection web', 0, /^$/u],
     ['--state failed --collection wbe', 3, /no such collection.*did you mean web/u],
@@ -122,7 +132,7 @@ test('an empty list of states succeeds only if there were minions to judge', asy
     assert.match(stderr, note, options);
   }
   await waitUntilIdle();
-  await ok(admin, 'DELETE /masters/lab/minions/new-1', undefined, ANY);
+  await sendOk(admin, 'DELETE /masters/lab/minions/new-1', undefined, IF_MATCH_ANY);
 });
 
 test('a vetoed minion is named until it is accepted, despite other changes and a restart of everything', async () => {
@@ -149,7 +159,7 @@ test('a vetoed minion is named until it is accepted, despite other changes and a
   assert.match(await run('minion get lab db-7'), /\nstate +rejected\n/u);
 
   await rm(hook);
-  await waitUntilPasses('a generation', () => ok(admin, 'POST /generations'));
+  await waitUntilPasses('a generation', () => sendOk(admin, 'POST /generations'));
   await waitUntilCleared(/db-7/u);
   await refreshUntilCurrent('db-1', 'db-7', 'web-1', 'web-2');
   await run('master set lab --serve live');
@@ -157,34 +167,34 @@ test('a vetoed minion is named until it is accepted, despite other changes and a
 
 test('a held inventory fails its minion, with the cause, until its next request succeeds', async () => {
   const inventory = (name: string) => ({ master: 'lab', minion_id: 'web-1', os: { name } });
-  const { token } = await ok(admin, 'POST /tokens', { sub: 'sender', inventories_of: 'lab' });
+  const { token } = await sendOk(admin, 'POST /tokens', { sub: 'sender', inventories_of: 'lab' });
   const sender = { ...admin, token };
   await estate.collection('bsd');
-  await ok(
+  await sendOk(
     admin,
     'PUT /collections/bsd/rule',
     { all: [{ field: 'os.name', op: 'eq', value: 'FreeBSD' }] },
-    ANY,
+    IF_MATCH_ANY,
   );
-  await ok(sender, 'POST /inventories', inventory('Debian'));
+  await sendOk(sender, 'POST /inventories', inventory('Debian'));
   await createToken(admin, 'lead', 'viewer');
   const viewer = await createToken(admin, 'viewer', 'viewer');
-  await ok(admin, 'PUT /review', { enabled: true }, ANY);
-  await ok(admin, 'PUT /protections/prod', { collection: 'web', approvers: ['lead'] }, NEW);
+  await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
+  await sendOk(admin, 'PUT /protections/prod', { collection: 'web', approvers: ['lead'] }, IF_ABSENT);
   await refreshUntilCurrent('db-1', 'db-7', 'web-1', 'web-2');
 
   assert.equal(
-    (await ask(viewer, 'POST /inventories', { ...inventory('x'), minion_id: 'db-1' })).status,
+    (await sendAs(viewer, 'POST /inventories', { ...inventory('x'), minion_id: 'db-1' })).status,
     403,
   );
-  const { status, detail } = await ask(sender, 'POST /inventories', inventory('FreeBSD'));
+  const { status, detail } = await sendAs(sender, 'POST /inventories', inventory('FreeBSD'));
   assert.equal(status, 409);
   await waitForStates({ 'web-1': 'failed' });
   await untilNamed(
     'failed_minions',
     /Requests are refused for 1 minion\. lab\/web-1: .*colonnade protection trust prod sender:inventories/u,
   );
-  const { error } = await ok(admin, 'GET /masters/lab/minions/web-1');
+  const { error } = await sendOk(admin, 'GET /masters/lab/minions/web-1');
   assert.deepEqual(error, { code: 'conflict', message: `its inventory was refused: ${detail}` });
   await refreshUntilCurrent('web-1');
   await waitUntilCleared(/web-1/u);
@@ -212,9 +222,9 @@ test('100,000 outcomes for unregistered IDs add no rows, and a deleted minion lo
       ...refused,
       id: `stranger-${offset + i}`,
     }));
-    await bus.request(estateNoteOutcomes, { outcomes, served: [] }, startCall(60_000));
+    await bus.request(estateRecordOutcomes, { outcomes, served: [] }, startCall(60_000));
   }
-  await ok(admin, 'DELETE /masters/lab/minions/db-7', undefined, ANY);
+  await sendOk(admin, 'DELETE /masters/lab/minions/db-7', undefined, IF_MATCH_ANY);
   using db = new DatabaseSync(stack.storePath, { readOnly: true });
   const ids = db
     .prepare('SELECT id FROM minion_states')
@@ -273,10 +283,12 @@ test('after a restore, the old states are ignored and every minion is compiled a
   // A generation reports before it is listed.
   await waitUntilIdle();
   // The last generation may be a retry, because the mergers started after pillar-api.
-  const newGenerations = ((await ok(admin, 'GET /generations')).items as Row[]).filter(
+  const newGenerations = ((await sendOk(admin, 'GET /generations')).items as JsonRow[]).filter(
     ({ id }) => String(id) > beganAt,
   );
-  const generations = await Promise.all(newGenerations.map(({ id }) => ok(admin, `GET /generations/${id}`)));
+  const generations = await Promise.all(
+    newGenerations.map(({ id }) => sendOk(admin, `GET /generations/${id}`)),
+  );
   assert.match(generations.map(({ causes }) => causes).join(), /to learn every minion's state/u);
 });
 
@@ -287,13 +299,13 @@ test('a master whose Redis password was changed is named until it is served agai
     await using client = world.bridge(credentials);
     return await client.ask({ minionId: 'app-1', pillarenv: 'auto' });
   };
-  await admitMaster(stack.redis, { ...credentials, redisAclRules: ['resetpass', '>changed'] });
+  await createMasterRedisUser(stack.redis, { ...credentials, redisAclRules: ['resetpass', '>changed'] });
   await waitUntilPasses('the problem', async () => {
     await assert.rejects(requestPillar);
     assert.match(await lines(), /Redis refuses the password of the master west\./u);
   });
   await untilNamed('locked_out', /master west/u);
-  await admitMaster(stack.redis, credentials);
+  await createMasterRedisUser(stack.redis, credentials);
   await waitUntilPasses('a pillar', async () => assert.ok((await requestPillar()).ok));
   await waitUntilCleared(/master west/u);
 });

@@ -3,10 +3,10 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
-import { ANY, ask, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
+import { IF_MATCH_ANY, type JsonRow, sendAs, sendOk } from '../../services/pillar-api/test/reviewers.ts';
 import { areGenerationsIdle } from '../e2e/generations-idle.ts';
-import { watchHealth } from '../support/health.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createHealthClient } from '../support/health.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
@@ -14,11 +14,11 @@ const SHORTEST_EXPIRY = { expires_in_s: 60 };
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const world = resources.use(await stackForTests({ env: { MINIONS_PER_MASTER: '10' } }));
+const world = resources.use(await startTestStack({ env: { MINIONS_PER_MASTER: '10' } }));
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const bridge = world.bridge(await world.addMaster('lab'));
-const { lines, warnings, untilNamed } = watchHealth(admin.url, admin.token);
+const { lines, warnings, untilNamed } = createHealthClient(admin.url, admin.token);
 
 const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
   waitFor(description, () => assertion().then(() => true), LONG_WAIT);
@@ -31,16 +31,20 @@ const isServed = async (minionId: string, pillarenv = 'auto') =>
 const waitUntilServed = (id: string) => waitFor(`a pillar for ${id}`, () => isServed(id), LONG_WAIT);
 const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
 const run = (line: string) => runAsOnTerminal(line.split(' '), { env, cwd: stack.dir });
-const readMinion = (id: string) => ok(admin, `GET /masters/lab/minions/${id}`);
+const readMinion = (id: string) => sendOk(admin, `GET /masters/lab/minions/${id}`);
 
 // These expire while the first tests run.
-const sender = await ok(admin, 'POST /tokens', { sub: 'sender', inventories_of: 'lab', ...SHORTEST_EXPIRY });
-const idle = await ok(admin, 'POST /tokens', { sub: 'idle', roles: ['viewer'], ...SHORTEST_EXPIRY });
-const enrolled = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
-const identity = await ok({ ...admin, token: String(enrolled.token) }, 'POST /identity/enrol');
-for (let count = 0; count < 12; count++) await ok(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
-await ok(admin, 'POST /masters/lab/tokens', { token_lifetime_s: 60 });
-const last = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
+const sender = await sendOk(admin, 'POST /tokens', {
+  sub: 'sender',
+  inventories_of: 'lab',
+  ...SHORTEST_EXPIRY,
+});
+const idle = await sendOk(admin, 'POST /tokens', { sub: 'idle', roles: ['viewer'], ...SHORTEST_EXPIRY });
+const enrolled = await sendOk(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
+const identity = await sendOk({ ...admin, token: String(enrolled.token) }, 'POST /identity/enrol');
+for (let count = 0; count < 12; count++) await sendOk(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
+await sendOk(admin, 'POST /masters/lab/tokens', { token_lifetime_s: 60 });
+const last = await sendOk(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
 const waitUntilExpired = () =>
   waitFor('the tokens to expire', async () => Date.now() > Date.parse(String(last.expires_at)), LONG_WAIT);
 
@@ -52,17 +56,17 @@ test('minions that register together are current', async () => {
   await waitFor('a generation', async () => (await run('generation run --wait')).code === 0, LONG_WAIT);
   await waitUntilPasses('their states', async () => {
     assert.ok(await areGenerationsIdle(world.api));
-    const states = ((await ok(admin, 'GET /minions')).items as Row[]).map(({ state }) => state);
+    const states = ((await sendOk(admin, 'GET /minions')).items as JsonRow[]).map(({ state }) => state);
     assert.deepEqual(states, Array(7).fill('current'));
   });
 });
 
 test('asking for a canceled task does not fail the minion', async () => {
-  await ok(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+  await sendOk(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
   const minions = [{ master: 'lab', minion_id: 'web-1' }];
-  const { id } = await ok(admin, 'POST /tasks', { tpl_id: 'deploy', minions, pillars: [] });
+  const { id } = await sendOk(admin, 'POST /tasks', { tpl_id: 'deploy', minions, pillars: [] });
   assert.ok(await isServed('web-1', `auto,task:${id}`));
-  await ok(admin, `POST /tasks/${id}/state`, { state: 'cancelled' });
+  await sendOk(admin, `POST /tasks/${id}/state`, { state: 'cancelled' });
   assert.equal(await isServed('web-1', `auto,task:${id}`), false);
   assert.ok(await isServed('web-2', 'base'));
   await waitUntilPasses('a later request', async () =>
@@ -82,20 +86,20 @@ test('a master that fills up is a warning, and a host that it refuses is a probl
     'unregistered',
     /lab get no pillar\. late: the master has 10 minions.*MINIONS_PER_MASTER/u,
   );
-  await ok(admin, 'DELETE /masters/lab/minions/web-10', undefined, ANY);
+  await sendOk(admin, 'DELETE /masters/lab/minions/web-10', undefined, IF_MATCH_ANY);
   await waitUntilServed('late');
   await waitUntilCleared(/\blate\b/u);
 });
 
 test('a host that its master is set to refuse is a warning', async () => {
   const strict = world.bridge(await world.addMaster('strict'));
-  await ok(admin, 'PUT /masters/strict', { envs: [], on_unknown_minion: 'refuse' }, ANY);
+  await sendOk(admin, 'PUT /masters/strict', { envs: [], on_unknown_minion: 'refuse' }, IF_MATCH_ANY);
   await waitUntilPasses('the warning', async () => {
     await strict.ask({ minionId: 'stranger', pillarenv: 'auto' });
     assert.match(await warnings(), /stranger: .*minion set strict/u);
   });
   assert.doesNotMatch(await lines(), /stranger/u);
-  await writeEstate(world.api).minion('strict', 'stranger', []);
+  await createEstateWriter(world.api).minion('strict', 'stranger', []);
   await waitUntilCleared(/stranger/u);
 });
 
@@ -104,7 +108,10 @@ test('a deletion hook whose command is missing is a problem, but a veto is not',
   await mkdir(path.dirname(hook), { recursive: true });
   const refuseWith = async (script: string, id: string) => {
     await writeFile(hook, script, { mode: 0o755 });
-    assert.equal((await ask(admin, `DELETE /masters/lab/minions/${id}`, undefined, ANY)).status, 409);
+    assert.equal(
+      (await sendAs(admin, `DELETE /masters/lab/minions/${id}`, undefined, IF_MATCH_ANY)).status,
+      409,
+    );
   };
   await refuseWith('#!/bin/sh\nno-such-command\n', 'web-3');
   await untilNamed('hook', /10-cmdb failed.*web-3 on lab: exit code 127/u);
@@ -119,18 +126,18 @@ test('a deletion hook whose command is missing is a problem, but a veto is not',
 test('an expired token is a problem only if it is presented, and until it is deleted', async () => {
   await waitUntilExpired();
   for (const token of [`col_${idle.id}_${'A'.repeat(43)}`, String(sender.token)])
-    assert.equal((await ask({ ...admin, token }, 'GET /whoami')).status, 401);
+    assert.equal((await sendAs({ ...admin, token }, 'GET /whoami')).status, 401);
   await untilNamed('expired_token', /of sender has expired.*master lab.*inventory_token_file/u);
   assert.doesNotMatch(await lines(), /of idle/u);
-  await ok(admin, `DELETE /tokens/${sender.id}`);
+  await sendOk(admin, `DELETE /tokens/${sender.id}`);
   await waitUntilCleared(/of sender/u);
 });
 
 test('expired tokens and unused enrollments give up their places, and an enrolled host keeps its own', async () => {
   await waitUntilExpired();
   assert.doesNotMatch(await warnings(), /16 tokens/u);
-  await ok(admin, 'POST /masters/lab/enrolments');
-  await ok({ ...admin, token: String(identity.token) }, 'POST /identity/renew');
+  await sendOk(admin, 'POST /masters/lab/enrolments');
+  await sendOk({ ...admin, token: String(identity.token) }, 'POST /identity/renew');
   await waitUntilPasses('the last uses', async () => {
     const { output } = await run('master get lab');
     assert.match(
@@ -138,7 +145,7 @@ test('expired tokens and unused enrollments give up their places, and an enrolle
       /LAST USED.*\n\S+ +token +\w.* {2}\w.*\n\S+ +identity +never +\w.*\n\S+ +enrollment +\w.* -\n$/u,
     );
   });
-  for (let count = 3; count < 16; count++) await ok(admin, 'POST /masters/lab/tokens');
-  assert.equal((await ask(admin, 'POST /masters/lab/tokens')).status, 409);
+  for (let count = 3; count < 16; count++) await sendOk(admin, 'POST /masters/lab/tokens');
+  assert.equal((await sendAs(admin, 'POST /masters/lab/tokens')).status, 409);
   await waitForWarning(/master lab has 16 of its 16 tokens/u);
 });

@@ -3,9 +3,15 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { runAsOnTerminal, runInProcess } from '../../packages/cli/test/in-process.ts';
-import { ANY, createToken, NEW, ok, type Row } from '../../services/pillar-api/test/reviewers.ts';
-import { writePast } from '../support/fleet-past.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import {
+  createToken,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendOk,
+} from '../../services/pillar-api/test/reviewers.ts';
+import { seedFleetHistory } from '../support/fleet-past.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const GONE_MINIONS = ['gone', 'owner', 'protected', 'vetoed', 'zombie'];
@@ -13,10 +19,10 @@ const ALL_MINIONS = [...GONE_MINIONS, 'live', 'off', 'rebuilt', 'recent'].sort()
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-const world = resources.use(await stackForTests());
+const world = resources.use(await startTestStack());
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
-const estate = writeEstate(world.api);
+const estate = createEstateWriter(world.api);
 const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
 const runPiped = (line: string) => runInProcess(line.split(' '), { env, cwd: stack.dir });
 const runInteractive = (line: string, typed?: string) =>
@@ -25,7 +31,7 @@ const runInteractive = (line: string, typed?: string) =>
 async function list(options = ''): Promise<unknown[]> {
   const { code, stdout, stderr } = await runPiped(`minion list lab --json ${options}`.trim());
   assert.equal(code, 0, stderr);
-  return JSON.parse(stdout).items.map(({ id }: Row) => id);
+  return JSON.parse(stdout).items.map(({ id }: JsonRow) => id);
 }
 
 async function listDeleted(): Promise<string[]> {
@@ -38,12 +44,12 @@ await estate.collection('prod');
 for (const id of ALL_MINIONS) await estate.minion('lab', id, id === 'protected' ? ['prod'] : []);
 await estate.pillar({ tgt_type: 'minion', minion_id: 'owner', master: 'lab' }, 'own', 1n);
 await createToken(admin, 'lead', 'viewer');
-await ok(admin, 'PUT /review', { enabled: true }, ANY);
-await ok(admin, 'PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, NEW);
+await sendOk(admin, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
+await sendOk(admin, 'PUT /protections/prod', { collection: 'prod', approvers: ['lead'] }, IF_ABSENT);
 const hook = path.join(stack.hooksDir, 'node-pre-deletion', '10-veto');
 await mkdir(path.dirname(hook), { recursive: true });
 await writeFile(hook, '#!/bin/sh\n[ "$RUDDER_NODE_ID" != vetoed ]\n', { mode: 0o755 });
-await writePast(stack.storePath, 'lab', [
+await seedFleetHistory(stack.storePath, 'lab', [
   { daysAgo: 50, keys: ALL_MINIONS, served: ALL_MINIONS },
   { daysAgo: 40, keys: ALL_MINIONS.filter((id) => !GONE_MINIONS.includes(id)) },
   { daysAgo: 0, keys: ['live', 'off'], newKeys: ['rebuilt'], served: ['live', 'rebuilt'] },
@@ -93,7 +99,7 @@ test('nothing is deleted by a preview, a mistake or a declined question', async 
 });
 
 test('--yes takes only minions that were gone all along, and spares protected and vetoed ones', async () => {
-  await waitFor('hook-runner', () => ok(admin, 'GET /hooks'), { limitMs: 120_000 });
+  await waitFor('hook-runner', () => sendOk(admin, 'GET /hooks'), { limitMs: 120_000 });
   const { code, stdout, stderr } = await runPiped('minion delete --unseen 30d --yes');
   assert.equal(code, 5, stderr);
   assert.match(stdout, /off .* keep +only unseen.*recent .* keep +key gone for less than 30d/su);
@@ -115,7 +121,7 @@ test('minions that are merely unseen are deleted after confirmation on a termina
 test('the minions of a silent master are kept', async () => {
   await world.addMaster('quiet');
   await estate.minion('quiet', 'web', []);
-  await writePast(stack.storePath, 'quiet', [{ daysAgo: 50, served: ['web'] }]);
+  await seedFleetHistory(stack.storePath, 'quiet', [{ daysAgo: 50, served: ['web'] }]);
   const { output } = await runInteractive('minion delete quiet --unseen 30d', 'yes\n');
   assert.match(output, /web .* keep +its master is silent\n0 of 1 minion deleted/u);
 });

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { HEALTH_CHECKS } from '@colonnade/contracts';
 import { findOnPath } from '@colonnade/embedded/servers';
 import { withHealthAlerts } from '../../scripts/dashboards/alerts.ts';
-import { dashboardText } from '../../scripts/dashboards/grafana.ts';
+import { renderDashboard } from '../../scripts/dashboards/grafana.ts';
 import { DASHBOARDS } from '../../scripts/dashboards/panels.ts';
 import { tempDir } from '../support/temp.ts';
 
@@ -68,7 +68,7 @@ test('the overview starts with the current health, and then shows events by serv
 
 test('the dashboards match the output of npm run generate', () => {
   for (const [name, panels] of Object.entries(DASHBOARDS)) {
-    assert.equal(read(`infra/monitoring/${name}.generated.json`), dashboardText(name, panels));
+    assert.equal(read(`infra/monitoring/${name}.generated.json`), renderDashboard(name, panels));
   }
 });
 

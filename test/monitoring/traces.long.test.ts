@@ -4,12 +4,12 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { BRIDGE_EVENT, writeBridgeRequest } from '@colonnade/contracts';
 import { startSpanCollector } from '../support/span-collector.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const SECRET = 'never-in-a-span';
 const collector = await startSpanCollector();
-const world = await stackForTests({ env: collector.env });
+const world = await startTestStack({ env: collector.env });
 after(async () => {
   await world[Symbol.asyncDispose]();
   collector[Symbol.dispose]();
@@ -63,7 +63,7 @@ test('a write is one trace through store, event, generation and hook', async () 
 
 test('a merge is one trace through store and crypto-kms to its audit record', async () => {
   const traceId = '2'.repeat(32);
-  await writeEstate(world.api).minion('m1', 'web', []);
+  await createEstateWriter(world.api).minion('m1', 'web', []);
   assert.equal((await merge(traceId))?.ok, true);
   for (const step of ['store read', 'crypto-kms: ', 'audit record', 'redis reply']) {
     await collector.untilPath(traceId, new RegExp(`^pillar-merger: merge > .*${step}`, 'u'));

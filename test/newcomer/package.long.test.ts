@@ -8,12 +8,12 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { toolsCache } from '@colonnade/embedded/servers';
-import { forwardingPages } from '../../packages/deploy/src/moved-pages.ts';
-import { packageFiles } from '../../packages/deploy/src/release-files.ts';
-import { bundleOf, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
-import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
-import { makeAuthority } from '../support/certificates.ts';
+import { getToolsCacheDir } from '@colonnade/embedded/servers';
+import { buildForwardingPages } from '../../packages/deploy/src/moved-pages.ts';
+import { listPackageFiles } from '../../packages/deploy/src/release-files.ts';
+import { getBundlePath, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
+import { listTrackedFiles } from '../../scripts/checks/tracked-files.ts';
+import { createTestAuthority } from '../support/certificates.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { tempDir } from '../support/temp.ts';
 import { startAsUser } from './start-as-user.ts';
@@ -41,7 +41,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
       npm_config_cache: path.join(dir, 'cache'),
       npm_config_audit: 'false',
       npm_config_progress: 'false',
-      COLONNADE_CACHE: toolsCache(process.env),
+      COLONNADE_CACHE: getToolsCacheDir(process.env),
     };
   };
   const run = async (cwd: string, [command = '', ...args]: readonly string[], extraEnv = {}) =>
@@ -60,7 +60,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
       files
         .map((entry) => stripHash(path.relative(installed, path.join(entry.parentPath, entry.name))))
         .sort(),
-      [...new Set([...packageFiles(), ...forwardingPages().keys()])].map(stripHash).sort(),
+      [...new Set([...listPackageFiles(), ...buildForwardingPages().keys()])].map(stripHash).sort(),
     );
     const command = path.join(folder, 'node_modules', '.bin', 'colonnade');
     assert.match(await run(folder, [command, 'pillar', 'list', '--help']), /Examples:/u);
@@ -74,7 +74,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   before(async () => {
     dir = resources.use(await tempDir('package')).path;
     repository = createFolder('colonnade');
-    for (const file of await trackedFiles(checkout))
+    for (const file of await listTrackedFiles(checkout))
       cpSync(path.join(checkout, file), path.join(repository, file));
     const commit = '-c user.name=test -c user.email=test@example.com commit -qm test';
     for (const line of ['init -q', 'add -A', commit, 'repack -adq'])
@@ -115,7 +115,13 @@ describe('the npm package', { timeout: 900_000 }, () => {
     for (const name of Object.keys(PROGRAMS).filter((candidate) =>
       PROGRAMS[candidate as ProgramName].startsWith('services/'),
     )) {
-      const program = path.join(dir, 'tarball', 'node_modules', 'colonnade', bundleOf(name as ProgramName));
+      const program = path.join(
+        dir,
+        'tarball',
+        'node_modules',
+        'colonnade',
+        getBundlePath(name as ProgramName),
+      );
       const tracing = { OTEL_TRACES_EXPORTER: 'console' };
       await assert.rejects(run(dir, [process.execPath, program], tracing), { code: 78 }, name);
     }
@@ -133,7 +139,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   });
 
   soakTest('installs from git+https', async () => {
-    const authority = await makeAuthority(dir, 'ca');
+    const authority = await createTestAuthority(dir, 'ca');
     const { certFile, keyFile } = await authority.issue('git');
     await using server = https.createServer(
       { cert: readFileSync(certFile), key: readFileSync(keyFile) },

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { cliProgram } from '../support/bundles.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { tempDir } from '../support/temp.ts';
 import { startAsUser } from './start-as-user.ts';
 
@@ -13,14 +13,14 @@ test('an exchange that cannot start fails only a start that asked for it', async
   await mkdir(data, { recursive: true });
   await writeFile(path.join(data, 'exchange'), 'not a folder');
 
-  const result = spawnSync(process.execPath, [cliProgram(), 'start', '--empty', '--exchange', '0'], {
+  const result = spawnSync(process.execPath, [getCliPath(), 'start', '--empty', '--exchange', '0'], {
     cwd: dir.path,
     encoding: 'utf8',
     timeout: 120_000,
   });
   assert.ok(result.status !== 0 && result.error === undefined, result.stderr);
 
-  await using installation = await startAsUser(cliProgram(), dir.path, ['--empty']);
+  await using installation = await startAsUser(getCliPath(), dir.path, ['--empty']);
   assert.match(installation.told, /^Warning: the exchange did not start.*exchange/mu);
   await installation.shell('colonnade master list');
 });

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { makeCa } from '../../services/tls-rotator/test/pki.ts';
-import { applyManifests, createCluster, writeKubeconfig } from '../../services/tls-rotator/test/support.ts';
-import { cliProgram } from '../support/bundles.ts';
+import { createTestCa } from '../../services/tls-rotator/test/pki.ts';
+import {
+  applyManifests,
+  createClusterAdmin,
+  writeKubeconfig,
+} from '../../services/tls-rotator/test/support.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { skipWithoutKube } from '../support/find-kube.ts';
 import { startKube } from '../support/kube.ts';
 import { tempDir } from '../support/temp.ts';
@@ -16,7 +20,7 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   await using kube = await startKube();
   const kubeconfig = await writeKubeconfig(dir.path, { ...kube, token: 'admin-token' });
   await using installation = await startAsUser(
-    cliProgram(),
+    getCliPath(),
     dir.path,
     ['--empty', '--kubeconfig', kubeconfig],
     {
@@ -29,8 +33,8 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   );
 
   await applyManifests(kube.call);
-  const cluster = createCluster(kube.call);
-  const ca = makeCa(dir.path, 'ca');
+  const cluster = createClusterAdmin(kube.call);
+  const ca = createTestCa(dir.path, 'ca');
   const { cert, key } = ca.issue('ingress');
   for (const name of ['ingress', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key });
@@ -43,7 +47,7 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   assert.equal((await cluster.textsOf('shop'))?.['tls.crt'], cert);
 
   await cluster.setSecret('shop', { 'ca.crt': ca.cert });
-  const nextCa = makeCa(dir.path, 'next');
+  const nextCa = createTestCa(dir.path, 'next');
   const next = nextCa.issue('ingress');
   await cluster.setSecret('ingress', { 'tls.crt': next.cert, 'tls.key': next.key, 'ca.crt': nextCa.cert });
   await waitFor(

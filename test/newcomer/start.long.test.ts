@@ -8,8 +8,8 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { connectBridge } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
-import { cliProgram } from '../support/bundles.ts';
-import { freePort } from '../support/free-port.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startAsUser } from './start-as-user.ts';
@@ -18,7 +18,7 @@ const dir = await tempDir('start');
 after(() => dir[Symbol.asyncDispose]());
 const resolvePath = (name: string) => path.join(dir.path, name);
 const read = async (name: string) => (await readFile(resolvePath(name), 'utf8')).trim();
-const start = (args: string[] = [], env = {}) => startAsUser(cliProgram(), dir.path, args, env);
+const start = (args: string[] = [], env = {}) => startAsUser(getCliPath(), dir.path, args, env);
 const ADMIN_TOKEN = '.colonnade/data/secrets/admin-token';
 const LONG_WAIT = { limitMs: 60_000, everyMs: 1000 };
 let redisPort: number;
@@ -45,7 +45,7 @@ test('an invalid option is named in the error', () => {
     ['--audit-policy', 'no such file'],
     ['--kubeconfig', 'no such file'],
   ]) {
-    const { status, stderr } = spawnSync(process.execPath, [cliProgram(), 'start', ...args], {
+    const { status, stderr } = spawnSync(process.execPath, [getCliPath(), 'start', ...args], {
       cwd: dir.path,
       encoding: 'utf8',
     });
@@ -63,11 +63,11 @@ test('settings reach the services, ignored ones are named, and a new master can 
     STORE_PATH: resolvePath('other'),
   };
   // This process reserves the ports between the starts, so that no other test takes them.
-  redisPort = await freePort();
+  redisPort = await findFreePort();
   await mkdir(resolvePath('.colonnade/data'), { recursive: true });
   await writeFile(resolvePath('.colonnade/data/redis-port'), String(redisPort));
   for (const part of ['api', 'nats', 'exchange'])
-    await writeFile(resolvePath(`.colonnade/data/${part}-port`), String(await freePort()));
+    await writeFile(resolvePath(`.colonnade/data/${part}-port`), String(await findFreePort()));
   await using installation = await start(['--empty'], settings);
   assert.match(installation.told, /ignoring settings .*: REDIS_URL, STORE_PATH$/mu);
   assert.equal((await fetch(`${installation.url}/metrics`)).status, 200);
@@ -142,7 +142,7 @@ test('a deleted bootstrap token stays deleted, and secrets decrypt without the K
 
 test('the module for a master replaces an earlier one, and nothing else', async () => {
   const write = (folder: string) =>
-    spawnSync(process.execPath, [cliProgram(), 'master', 'module', folder], {
+    spawnSync(process.execPath, [getCliPath(), 'master', 'module', folder], {
       cwd: dir.path,
       encoding: 'utf8',
     });

@@ -7,10 +7,10 @@ import { getCACertificates } from 'node:tls';
 import {
   findMirror,
   findOnPath,
-  installDebian,
+  getToolsCacheDir,
+  installDebianPackages,
   installOnce,
   runCommand,
-  toolsCache,
   withProgress,
 } from '@colonnade/embedded/servers';
 import { tempDir } from '../support/temp.ts';
@@ -53,12 +53,12 @@ cd ~/"My Project"`;
 
 /** Builds the root file system once, in the tools cache. */
 async function buildRoot(release: string): Promise<string> {
-  const root = path.join(toolsCache(process.env), `stock-${release}-${process.arch}`);
+  const root = path.join(getToolsCacheDir(process.env), `stock-${release}-${process.arch}`);
   const build = async (partial: string) => {
     const mirror = await findMirror(process.env);
     assert.ok(mirror, "apt's sources include no mirror of Debian or Ubuntu");
     await using tools = await tempDir('debootstrap');
-    await installDebian('debootstrap', ['debootstrap'], tools.path, process.env);
+    await installDebianPackages('debootstrap', ['debootstrap'], tools.path, process.env);
     const source = { MIRROR: mirror.url, COMPONENTS: mirror.components.join(), RELEASE: release };
     const env = { ...process.env, ...source, TOOLS: tools.path, ROOT: partial };
     await runCommand('unshare', [...NAMESPACES, 'sh', '-ec', BUILD_SCRIPT], { env });

@@ -1,9 +1,9 @@
 // The first start on a minimal system. A Debian machine tests Debian's releases, and an Ubuntu machine tests Ubuntu's.
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { findMirror, freePort } from '@colonnade/embedded/servers';
+import { findFreePort, findMirror } from '@colonnade/embedded/servers';
 import { soakTest } from '../support/soak-test.ts';
-import { copyBuilt, copyCheckout } from './copy-checkout.ts';
+import { copyBuiltPackage, copyCheckout } from './copy-checkout.ts';
 import { openStockSystem } from './stock-system.ts';
 
 const mirror = await findMirror(process.env);
@@ -20,7 +20,7 @@ describe('with only Node.js and npm, and without root', { skip }, () => {
     await using system = await openStockSystem(RELEASES.usual);
     const tools = 'go python3 curl wget cc micromamba sudo nats-server redis-server';
     assert.equal(await system.run(`id -un; command -v ${tools}`), 'nobody\nexit 1\n');
-    await copyBuilt(system.project);
+    await copyBuiltPackage(system.project);
     const output = await system.run(START);
     t.diagnostic(output);
     assert.match(output, STARTED);
@@ -31,7 +31,7 @@ describe('with only Node.js and npm, and without root', { skip }, () => {
 
   soakTest('a release with Redis 6 gets a later Redis, and NATS without having pip', async (t) => {
     await using system = await openStockSystem(RELEASES.old);
-    await copyBuilt(system.project);
+    await copyBuiltPackage(system.project);
     const output = await system.run(START);
     t.diagnostic(output);
     assert.match(output, STARTED);
@@ -53,8 +53,8 @@ describe('with only Node.js and npm, and without root', { skip }, () => {
 
   soakTest('an unreachable mirror leads to one command for both servers', async (t) => {
     await using system = await openStockSystem(RELEASES.usual);
-    await copyBuilt(system.project);
-    const proxy = `http://127.0.0.1:${await freePort()}`;
+    await copyBuiltPackage(system.project);
+    const proxy = `http://127.0.0.1:${await findFreePort()}`;
     const settings = `Acquire { Retries "0"; http::Proxy "${proxy}"; https::Proxy "${proxy}"; };`;
     const output = await system.run(`echo '${settings}' >"$APT_CONFIG"; ${START}`);
     t.diagnostic(output);

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { VERSION } from '../../packages/service-kit/src/version.ts';
 import { tempDir } from '../support/temp.ts';
-import { followPage, type Printed, type Run } from '../support/transcript.ts';
-import { copyBuilt } from './copy-checkout.ts';
+import { type CommandOutput, type CommandRunner, runPageExamples } from '../support/transcript.ts';
+import { copyBuiltPackage } from './copy-checkout.ts';
 import { startAsUser } from './start-as-user.ts';
 
 async function checkWelcome(output: string): Promise<void> {
@@ -22,7 +22,7 @@ async function checkWelcome(output: string): Promise<void> {
 /** @returns everything that the examples printed */
 async function followReadme(cwd: string): Promise<string> {
   let output = '';
-  async function adapt(command: string, run: Run): Promise<Printed> {
+  async function adapt(command: string, run: CommandRunner): Promise<CommandOutput> {
     // The first block lists the npm scripts, which have tests of their own.
     if (/^npm test /mu.test(command)) return { code: 0, output: '' };
     const result = await run(command);
@@ -37,14 +37,14 @@ async function followReadme(cwd: string): Promise<string> {
     XDG_CONFIG_HOME: cwd,
     npm_config_progress: 'false',
   };
-  await followPage('../README.md', { cwd, env, adapt });
+  await runPageExamples('../README.md', { cwd, env, adapt });
   return output;
 }
 
 test("the README's examples run as written alongside npm start", { timeout: 600_000 }, async () => {
   await using dir = await tempDir('terminal');
   const cwd = path.join(dir.path, 'My Project');
-  await copyBuilt(cwd);
+  await copyBuiltPackage(cwd);
   {
     await using installation = await startAsUser(path.join(cwd, 'scripts', 'colonnade.mjs'), cwd, []);
     await checkWelcome(installation.told);

@@ -1,10 +1,10 @@
 import { readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
-import { freePort } from '../support/free-port.ts';
+import { findFreePort } from '../support/free-port.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyLibrary } from '../support/salt.ts';
+import { copyRedisLibrary } from '../support/salt.ts';
 import { tempDir } from '../support/temp.ts';
-import { followPage, type Printed, type Run } from '../support/transcript.ts';
+import { type CommandOutput, type CommandRunner, runPageExamples } from '../support/transcript.ts';
 import { startAsUser } from './start-as-user.ts';
 
 /**
@@ -17,15 +17,15 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));
   const library = resources.use(await tempDir('redis')).path;
-  await copyLibrary(library);
-  const [publishPort, returnPort] = [String(await freePort()), String(await freePort())];
+  await copyRedisLibrary(library);
+  const [publishPort, returnPort] = [String(await findFreePort()), String(await findFreePort())];
   // Salt's daemons are slow to exit, and the page stops them only if every earlier step has passed.
   const groups: number[] = [];
   resources.defer(async () => {
     for (const group of [...groups, ...(await readSaltGroups(cwd))]) killGroup(group);
   });
 
-  async function adapt(command: string, run: Run): Promise<Printed> {
+  async function adapt(command: string, run: CommandRunner): Promise<CommandOutput> {
     if (command.startsWith('python3 -m venv venv ')) {
       await symlink(path.dirname(path.dirname(python)), path.join(cwd, 'venv'));
       return { code: 0, output: '' };
@@ -38,7 +38,7 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
     if (command.startsWith('kill ')) groups.push(...(await readSaltGroups(cwd)));
     return await run(command.replace('14505', publishPort).replace('14506', returnPort));
   }
-  await followPage('start/tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
+  await runPageExamples('start/tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
 }
 
 /** Returns the process groups of the running daemons. */

@@ -5,28 +5,28 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import {
-  entriesOf,
   isMapping,
-  objectOf,
-  orderedText,
+  orderedEntries,
   parseValue,
+  stringifyOrdered,
+  toOrderedObject,
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
-import { reasonToSkip } from '../salt/full-stack.ts';
-import { generatedCases, isSoakTest } from '../support/generated-cases.ts';
+import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
+import { findSaltSkipReason } from '../salt/full-stack.ts';
+import { getCaseCount, isSoakTest } from '../support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyLibrary } from '../support/salt.ts';
+import { copyRedisLibrary } from '../support/salt.ts';
 import { seed } from '../support/seed.ts';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 import { createKeyring } from './keyring.ts';
 import { createRandomEstate, MASTER } from './random-estate.ts';
 
 const here = import.meta.dirname;
-const skip = await reasonToSkip();
+const skip = await findSaltSkipReason();
 
-for (let index = 0; index < generatedCases(10); index += 1)
+for (let index = 0; index < getCaseCount(10); index += 1)
   test(
     `Salt reads the same pillars from a rendered tree as from the bridge, for seed ${seed + index}`,
     { skip, timeout: 600_000 },
@@ -35,9 +35,9 @@ for (let index = 0; index < generatedCases(10); index += 1)
 
 async function compareEstate(estateSeed: number): Promise<void> {
   const { records, grains, secrets } = createRandomEstate(estateSeed);
-  await using world = await stackForTests();
-  const environment = environmentOf(world);
-  await using cli = await bundledCli(environment);
+  await using world = await startTestStack();
+  const environment = getStackEnv(world);
+  await using cli = await createBundledCli(environment);
   const run = async (line: string, env = {}) => {
     const { code, stdout, stderr } = await cli.pipe(line.split(' '), { env });
     assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
@@ -47,7 +47,7 @@ async function compareEstate(estateSeed: number): Promise<void> {
     'salt-3008',
     await readRequirements(path.join(here, '../salt/requirements-3008.txt')),
   );
-  await copyLibrary(path.join(cli.dir, 'lib'));
+  await copyRedisLibrary(path.join(cli.dir, 'lib'));
   const compilePillars = async (...source: string[]) => {
     const PYTHONPATH = [path.join(cli.dir, 'lib'), path.join(here, '../../infra/salt')].join(path.delimiter);
     const options = { cwd: cli.dir, env: { ...process.env, PYTHONPATH }, maxBuffer: 2 ** 26 };
@@ -56,9 +56,9 @@ async function compareEstate(estateSeed: number): Promise<void> {
   };
 
   const { redisUser: username, redisPassword: password, token } = await world.addMaster(MASTER);
-  await save('estate.ndjson', records.map((record) => `${orderedText(record)}\n`).join(''));
-  await save('grains.json', orderedText(grains));
-  await save('secrets.json', orderedText(secrets));
+  await save('estate.ndjson', records.map((record) => `${stringifyOrdered(record)}\n`).join(''));
+  await save('grains.json', stringifyOrdered(grains));
+  await save('secrets.json', stringifyOrdered(secrets));
   await run('import estate.ndjson --yes');
   await run('pull estate');
   const bridge = {
@@ -82,11 +82,11 @@ async function compareEstate(estateSeed: number): Promise<void> {
   });
   const rendered = await compilePillars('local', path.join(cli.dir, 'pillar'));
   assert.deepEqual(Object.keys(rendered), Object.keys(grains));
-  for (const [id, pillar] of entriesOf(rendered)) {
+  for (const [id, pillar] of orderedEntries(rendered)) {
     const [renderedValue, servedValue] = [stripStatus(pillar), stripStatus(served[id])];
     const [actual, expected] = [
-      orderedText(fillStandIns(renderedValue, servedValue)),
-      orderedText(servedValue),
+      stringifyOrdered(fillStandIns(renderedValue, servedValue)),
+      stringifyOrdered(servedValue),
     ];
     const differsAt = actual.split('').findIndex((unit, i) => unit !== expected[i]);
     const getExcerpt = (text: string) => text.slice(Math.max(0, differsAt - 100), differsAt + 100);
@@ -98,15 +98,15 @@ async function compareEstate(estateSeed: number): Promise<void> {
   await run('render --out encrypted --gpg master', keyring.env);
   const decrypted = await compilePillars('local', path.join(cli.dir, 'encrypted'));
   for (const id of Object.keys(grains))
-    assert.equal(orderedText(decrypted[id] ?? null), orderedText(stripStatus(served[id])), id);
+    assert.equal(stringifyOrdered(decrypted[id] ?? null), stringifyOrdered(stripStatus(served[id])), id);
 }
 
 /** Keeps only the collections of the `colonnade` key. */
 function stripStatus(pillar: Value | undefined): Value {
   const { collections } = (pillar as ValueObject).colonnade as ValueObject;
   assert.ok(Array.isArray(collections));
-  const others = entriesOf(pillar as ValueObject).filter(([name]) => name !== 'colonnade');
-  return objectOf([...others, ['colonnade', { collections }]]);
+  const others = orderedEntries(pillar as ValueObject).filter(([name]) => name !== 'colonnade');
+  return toOrderedObject([...others, ['colonnade', { collections }]]);
 }
 
 /** The secrets that --secrets doesn't supply, and generated passwords and keys. */
@@ -123,7 +123,7 @@ function fillStandIns(renderedValue: Value, servedValue: Value | undefined): Val
   if (Array.isArray(renderedValue) && Array.isArray(servedValue))
     return renderedValue.map((item, i) => fillStandIns(item, servedValue[i]));
   if (!isMapping(renderedValue) || !isMapping(servedValue)) return renderedValue;
-  return objectOf(
-    entriesOf(renderedValue).map(([key, value]) => [key, fillStandIns(value, servedValue[key])]),
+  return toOrderedObject(
+    orderedEntries(renderedValue).map(([key, value]) => [key, fillStandIns(value, servedValue[key])]),
   );
 }

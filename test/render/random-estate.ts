@@ -1,6 +1,6 @@
-import { MERGE_OPTIONS } from '@colonnade/contracts';
-import { fromPlain, objectOf, type Value, type ValueObject } from '@colonnade/value';
-import { markerOf, markersIn, outlineOf, writeReference } from '@colonnade/value/outline';
+import { MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
+import { fromPlain, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
+import { createMarker, formatReference, listMarkers, valueToOutline } from '@colonnade/value/outline';
 import { arbitraryValue } from '../../packages/value/test/arbitrary-value.ts';
 import { fc } from '../support/property.ts';
 import { createRandom, type Random } from '../support/random.ts';
@@ -24,23 +24,23 @@ const RULES = [
 const COLLECTIONS = [...RULES.keys(), 7, 8].map((i) => `c${i}`);
 const EDGE_CASE_VALUES: readonly Value[] = [
   ...['{{ 7 * 7 }}', '{% if %}', 'two\nlines\n', 'yes', '0644', 1, 1n, null],
-  ...[markerOf('!binary', '/wA='), markerOf('!int', '18446744073709551615')],
+  ...[createMarker('!binary', '/wA='), createMarker('!int', '18446744073709551615')],
 ];
 const REFERENCES = [
-  markerOf('!ref', 'site'),
-  markerOf('!ref', 'shared:host'),
-  markerOf('!ref', 'colonnade:grains:site'),
-  markerOf('!ref', 'login:key:public'),
-  markerOf('!secret-ref', 'shared:word'),
-  markerOf('!secret-ref', 'vault:inner'),
-  markerOf('!text', `\${colonnade:host}.\${site:name}@\${colonnade:master}`),
-  markerOf('!secret-text', `\${shared:host}:\${shared:word}`),
+  createMarker('!ref', 'site'),
+  createMarker('!ref', 'shared:host'),
+  createMarker('!ref', 'colonnade:grains:site'),
+  createMarker('!ref', 'login:key:public'),
+  createMarker('!secret-ref', 'shared:word'),
+  createMarker('!secret-ref', 'vault:inner'),
+  createMarker('!text', `\${colonnade:host}.\${site:name}@\${colonnade:master}`),
+  createMarker('!secret-text', `\${shared:host}:\${shared:word}`),
 ];
 const RECIPES = [
   { type: 'password', previous: true },
   { type: 'password', per: 'minion', length: 16n },
   { type: 'ssh-key' },
-].map((recipe) => markerOf('!generate', fromPlain(recipe)));
+].map((recipe) => createMarker('!generate', fromPlain(recipe)));
 
 export type RandomEstate = {
   records: ValueObject[];
@@ -52,7 +52,7 @@ export type RandomEstate = {
 
 export function createRandomEstate(seed: number): RandomEstate {
   const random = createRandom(seed);
-  const values = fc.sample(arbitraryValue(2), { seed, numRuns: 200 }).map(outlineOf);
+  const values = fc.sample(arbitraryValue(2), { seed, numRuns: 200 }).map(valueToOutline);
   const minionsWithFiles = MINIONS.slice(0, -2);
   const base = { tgt_type: 'root' };
   const scopes = [
@@ -60,14 +60,14 @@ export function createRandomEstate(seed: number): RandomEstate {
     ...COLLECTIONS.map((id) => ({ tgt_type: 'collection', collection_id: id })),
     ...minionsWithFiles.map((id) => ({ tgt_type: 'minion', master: MASTER, minion_id: id })),
   ];
-  const secrets = objectOf([['vault', fromPlain({ z: 1n, inner: { b: 'sealed', a: [true] } })]]);
+  const secrets = toOrderedObject([['vault', fromPlain({ z: 1n, inner: { b: 'sealed', a: [true] } })]]);
   const buildPillar = (scope: object, name: string, outline: Value, hidden = false): ValueObject => {
-    for (const { marker, path } of markersIn(outline))
-      if (marker['!secret'] === 'known') secrets[writeReference(name, path)] = 'known';
+    for (const { marker, path } of listMarkers(outline))
+      if (marker['!secret'] === 'known') secrets[formatReference(name, path)] = 'known';
     return { kind: 'pillar', ...scope, name, outline, hidden };
   };
   const pickStrategies = (names: readonly string[]) =>
-    objectOf(names.map((name) => [name, random.pick(STRATEGIES)]));
+    toOrderedObject(names.map((name) => [name, random.pick(STRATEGIES)]));
   const records: ValueObject[] = [
     ...COLLECTIONS.map((id, i) => {
       const parent_id = i > 0 && random.chance(0.4) ? random.pick(COLLECTIONS.slice(0, i)) : null;
@@ -86,17 +86,17 @@ export function createRandomEstate(seed: number): RandomEstate {
       collections: random.some(COLLECTIONS, 3),
     })),
     { kind: 'pillar', ...base, name: 'vault', value: secrets.vault ?? null, is_secret: true },
-    buildPillar(base, 'login', { key: markerOf('!generate', { type: 'ssh-key', per: 'minion' }) }, true),
+    buildPillar(base, 'login', { key: createMarker('!generate', { type: 'ssh-key', per: 'minion' }) }, true),
     ...scopes.flatMap((scope, index) => {
       const shouldInclude = (chance: number) => scope === base || random.chance(chance);
-      const shared = { host: `host-${index}`, word: markerOf('!secret', 'unknown') };
+      const shared = { host: `host-${index}`, word: createMarker('!secret', 'unknown') };
       return [
         buildPillar(scope, `in${index}`, true),
         ...(shouldInclude(0.3)
           ? [
               buildPillar(
                 scope,
-                MERGE_OPTIONS,
+                MERGE_OPTIONS_PILLAR,
                 pickStrategies(scope === base ? NAMES : random.some(NAMES, 4)),
               ),
             ]
@@ -111,7 +111,7 @@ export function createRandomEstate(seed: number): RandomEstate {
       ];
     }),
   ];
-  const grains = objectOf(MINIONS.map((id) => [id, generateGrains(random, id)]));
+  const grains = toOrderedObject(MINIONS.map((id) => [id, generateGrains(random, id)]));
   return { records, grains, secrets };
 }
 
@@ -120,13 +120,15 @@ function generateMapping(random: Random, values: readonly Value[], depth: number
   const generateMember = (): Value => {
     if (depth > 1 && random.chance(0.3)) return generateMapping(random, values, depth - 1);
     if (random.chance(0.25))
-      return [generateItem(), ...random.some([...EDGE_CASE_VALUES, markerOf('!secret', 'unknown')], 3)];
+      return [generateItem(), ...random.some([...EDGE_CASE_VALUES, createMarker('!secret', 'unknown')], 3)];
     return random.chance(0.3)
-      ? random.pick([markerOf('!remove', null), markerOf('!secret', 'unknown'), ...RECIPES])
+      ? random.pick([createMarker('!remove', null), createMarker('!secret', 'unknown'), ...RECIPES])
       : generateItem();
   };
   const members = random.some(KEYS, 6).map((key) => [key, generateMember()] as const);
-  return objectOf(random.chance(0.2) ? [...members, ['given', markerOf('!secret', 'known')]] : members);
+  return toOrderedObject(
+    random.chance(0.2) ? [...members, ['given', createMarker('!secret', 'known')]] : members,
+  );
 }
 
 function generateGrains(random: Random, id: string): Value {

@@ -6,15 +6,15 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
 import { runAsOnTerminal } from '../../packages/cli/test/in-process.ts';
-import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
-import { reasonToSkip } from '../salt/full-stack.ts';
+import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
+import { findSaltSkipReason } from '../salt/full-stack.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { createKeyring } from './keyring.ts';
 
-test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000 }, async (t) => {
-  await using world = await stackForTests();
-  await using cli = await bundledCli(environmentOf(world));
+test('rendering from the server', { skip: await findSaltSkipReason(), timeout: 600_000 }, async (t) => {
+  await using world = await startTestStack();
+  await using cli = await createBundledCli(getStackEnv(world));
   using keyring = createKeyring(cli.dir);
   const resolvePath = (file: string) => path.join(cli.dir, file);
   const run = async (line: string, expected = 0, env = {}) => {
@@ -26,7 +26,7 @@ test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000
   const readDecrypted = (id: string) =>
     keyring.decrypt(readFileSync(resolvePath(`pillar/minions/${id}.sls`), 'utf8'));
 
-  const write = writeEstate(world.api);
+  const write = createEstateWriter(world.api);
   await world.addMaster('east', ['dev']);
   await world.addMaster('west');
   await write.collection('web');

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const CHECK_NAMES = '#!/bin/sh\n! grep -q colonnade: "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"\n';
 const REJECT_SHOP = '#!/bin/sh\n! grep -q shop "$RUDDER_POLICIES_DIRECTORY_NEW/colonnade-collections.json"\n';
 
 test('COMPATIBILITY=0.4', async (t) => {
-  await using world = await stackForTests({ env: { COMPATIBILITY: '0.4', GENERATION_DEBOUNCE_MS: '50' } });
-  await using cli = await bundledCli(environmentOf(world));
+  await using world = await startTestStack({ env: { COMPATIBILITY: '0.4', GENERATION_DEBOUNCE_MS: '50' } });
+  await using cli = await createBundledCli(getStackEnv(world));
   const run = async (line: string, expected = 0, env = {}) => {
     const { code, stdout, stderr } = await cli.pipe([...line.split(' '), '--json'], { env });
     assert.equal(code, expected, `${line}\n${stdout}${stderr}`);
@@ -29,7 +29,7 @@ test('COMPATIBILITY=0.4', async (t) => {
     `${hooksDir}/policy-generation-finished/20-note`,
     `#!/bin/sh\ncat "$COLONNADE_NODES_PATH" >>'${updated}'\n`,
   );
-  const write = writeEstate(world.api);
+  const write = createEstateWriter(world.api);
   const bridge = world.bridge(await world.addMaster('east'));
   await run('master set east --serve generation');
   for (const id of ['web', 'eu']) await write.collection(id);

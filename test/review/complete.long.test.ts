@@ -6,11 +6,11 @@ import { test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { parseDocument } from 'yaml';
 import { runInProcess } from '../../packages/cli/test/in-process.ts';
-import { launchBrowser, openTab, type Tab, withoutBrowser } from '../console/browser.ts';
+import { browserSkipReason, type ConsoleTab, launchBrowser, openTab } from '../console/browser.ts';
 import { addUser } from '../console/estate.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { fc } from '../support/property.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 
 type Edit =
@@ -92,9 +92,9 @@ const LAST_STEPS: Step[] = [
 ];
 
 test('the CLI, Markdown and the console show or count all that a protected minion gains or loses', {
-  skip: withoutBrowser,
+  skip: browserSkipReason,
 }, async () => {
-  await using world = await stackForTests();
+  await using world = await startTestStack();
   await using browser = await launchBrowser();
   await using dir = await tempDir('reviews');
   const { api, secrets } = world.stack;
@@ -111,7 +111,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
     return new Map(keys.map((key) => [key.name, JSON.stringify(key.fields ?? key.value)]));
   };
 
-  const write = writeEstate(world.api);
+  const write = createEstateWriter(world.api);
   const members = new Map(HOSTS.slice(0, 2).map((host) => [host, ['prod', 'cache']]));
   for (const id of ['m', 'n']) await world.addMaster(id);
   for (const id of ['prod', 'tools', 'cache', 'bulk', 'tills']) await write.collection(id);
@@ -307,7 +307,7 @@ const VISIBLE_SECTIONS = `[...document.querySelectorAll('main section')].map((se
   [...section.querySelectorAll(':scope > ul > li')].map((row) => row.innerText),
 ])`;
 
-async function readConsole(tab: Tab, id: string): Promise<Review> {
+async function readConsole(tab: ConsoleTab, id: string): Promise<Review> {
   await tab.go(`proposals/${id}`);
   await tab.page.getByLabel('Approvals', { exact: true }).waitFor();
   return new Map(await tab.page.evaluate<[string, string[]][]>(VISIBLE_SECTIONS));

@@ -10,9 +10,14 @@ import type { BridgeClient } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
 import { parse } from 'yaml';
 import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
-import { bundledCli, type Cli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  writePrivateFile,
+} from '../../packages/cli/test/support.ts';
 import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { testGitSecrets } from './git-secrets-steps.ts';
@@ -41,10 +46,10 @@ const readRecipe = (name: string) =>
  * Tests pull, plan and apply with real git, on the store that `getStoreEnv` configures. Each test continues from the previous
  * one.
  */
-export function testFiles(getStoreEnv: () => Promise<Record<string, string>>): void {
+export function testEstateFiles(getStoreEnv: () => Promise<Record<string, string>>): void {
   const resources = new AsyncDisposableStack();
   let world: TestStack;
-  let cli: Cli;
+  let cli: TestCli;
   let bridge: BridgeClient;
   let platform: Awaited<ReturnType<typeof startOidcIssuer>>;
 
@@ -61,16 +66,16 @@ export function testFiles(getStoreEnv: () => Promise<Record<string, string>>): v
       url: AUDIENCE,
       ci: ci.map(([name, claims]) => ({ name, claims, issuer: platform.url, roles: [] })),
     };
-    const SIGN_IN_FILE = await privateFile(
+    const SIGN_IN_FILE = await writePrivateFile(
       resources.use(await tempDir('files')).path,
       'sign-in.json',
       JSON.stringify(signIn),
     );
-    world = resources.use(await stackForTests({ env: { ...(await getStoreEnv()), SIGN_IN_FILE } }));
-    cli = resources.use(await bundledCli(environmentOf(world)));
+    world = resources.use(await startTestStack({ env: { ...(await getStoreEnv()), SIGN_IN_FILE } }));
+    cli = resources.use(await createBundledCli(getStackEnv(world)));
     await openShell(cli);
     bridge = world.bridge(await world.addMaster('m1'));
-    const write = writeEstate(world.api);
+    const write = createEstateWriter(world.api);
     for (const id of ['web', 'Web', 'CON']) await write.collection(id);
     for (const id of ['web-1', 'Web-2']) await write.minion('m1', id, ['web']);
     await write.minion('m1', 'db-1', []);
@@ -85,7 +90,7 @@ export function testFiles(getStoreEnv: () => Promise<Record<string, string>>): v
   });
   after(() => resources.disposeAsync());
 
-  async function run(line: string, code = 0, options: Parameters<Cli['pipe']>[1] = {}): Promise<string> {
+  async function run(line: string, code = 0, options: Parameters<TestCli['pipe']>[1] = {}): Promise<string> {
     const { code: exitCode, stdout, stderr } = await cli.pipe(splitWords(line), options);
     assert.equal(exitCode, code, `${line}\n${stdout}${stderr}`);
     assert.ok(!(stdout + stderr).includes(SECRET), line);
@@ -146,7 +151,7 @@ export function testFiles(getStoreEnv: () => Promise<Record<string, string>>): v
     assert.equal((await fetchPillar('web-1')).nginx?.workers, 8);
     commit('More workers');
     await run(`apply estate --confirm ${'0'.repeat(64)}`, 5);
-    await writeEstate(world.api).minion('m1', 'db-2', []);
+    await createEstateWriter(world.api).minion('m1', 'db-2', []);
     await run(`apply estate --confirm ${/Digest: (\w+)/u.exec(plan)?.[1]}`);
     assert.deepEqual((await fetchPillar('web-1')).nginx, { ...previous.nginx, workers: 16 });
     assert.ok((await fetchPillar('db-2')).db);
@@ -491,7 +496,7 @@ export function testFiles(getStoreEnv: () => Promise<Record<string, string>>): v
   });
 
   test('the nightly check finds a violation caused by a rule, and a file can delete a schema', async () => {
-    await writeEstate(world.api).collection('backup');
+    await createEstateWriter(world.api).collection('backup');
     await run('schema set target --collection backup --required');
     await run('collection rule set backup --file -', 0, {
       stdin: '{field: minion_id, op: glob, pattern: "db-*"}',

@@ -1,4 +1,4 @@
 import { describe } from 'node:test';
-import { testFiles } from './files-suite.ts';
+import { testEstateFiles } from './files-suite.ts';
 
-describe('the estate as files, on SQLite', () => testFiles(async () => ({})));
+describe('the estate as files, on SQLite', () => testEstateFiles(async () => ({})));

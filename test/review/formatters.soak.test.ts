@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 import {
   asOutlineYaml,
   editOutlineYaml,
-  orderedText,
   outlineToFileYaml,
+  stringifyOrdered,
   type ValueObject,
 } from '@colonnade/value';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
@@ -75,7 +75,7 @@ test('prettier, yamlfmt and git accept new and updated files unchanged', { skip 
   const file = path.join(dir.path, 'base.yaml');
   const updated = editOutlineYaml('pillars:\n  fields:\n    a: 1\n  lines:\n    - gone # old\n', VALUES);
   for (const text of [outlineToFileYaml(VALUES), updated]) {
-    assert.equal(orderedText(read(text)), orderedText(VALUES));
+    assert.equal(stringifyOrdered(read(text)), stringifyOrdered(VALUES));
     for (const format of await loadFormatters()) assert.equal(format(text), text);
     writeFileSync(file, text);
     const git = spawnSync('git', ['diff', '--no-index', '--check', '/dev/null', file], { encoding: 'utf8' });
@@ -89,9 +89,9 @@ test('a formatted file keeps its meaning, and its comments stay with their items
   );
   for (const format of await loadFormatters()) {
     const formatted = format(HANDWRITTEN);
-    assert.equal(orderedText(read(formatted)), orderedText(read(HANDWRITTEN)), formatted);
+    assert.equal(stringifyOrdered(read(formatted)), stringifyOrdered(read(HANDWRITTEN)), formatted);
     const edited = editOutlineYaml(formatted, changed);
-    assert.equal(orderedText(read(edited)), orderedText(changed), edited);
+    assert.equal(stringifyOrdered(read(edited)), stringifyOrdered(changed), edited);
     assert.match(edited, /<<: \*defaults\n.*- z\n *- a # primary\n.*443, # https\n/su);
     assert.doesNotMatch(edited, /backup|# http\n/u);
   }

@@ -1,4 +1,4 @@
-import { MERGE_OPTIONS } from '@colonnade/contracts';
+import { MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
 import type { Random } from '../support/random.ts';
 
 // A small estate as files, and random edits to it. There are few names and keys, so that layers overlap.
@@ -17,7 +17,7 @@ export type GeneratedEstate = {
 export const MASTER = 'm1';
 export const MINIONS = ['web-1', 'web-2', 'db-1', 'db-2'];
 /** No edit or rule names this minion, so it represents a new one. */
-export const SPARE = 'spare';
+export const SPARE_MINION = 'spare';
 
 const COLLECTIONS = ['c1', 'c2', 'c3', 'c4', 'c5'];
 /** A value refers only to earlier names, so there are no cycles. `base` defines all of them. */
@@ -36,7 +36,7 @@ export function generateEstate(random: Random): GeneratedEstate {
   });
   return {
     base: {
-      pillars: { ...pillars, users: `{a: !ref ntp, b: ${TEXT}}`, [MERGE_OPTIONS]: '{nginx: deep}' },
+      pillars: { ...pillars, users: `{a: !ref ntp, b: ${TEXT}}`, [MERGE_OPTIONS_PILLAR]: '{nginx: deep}' },
       hidden: {},
     },
     dev: generateScope(),
@@ -69,7 +69,7 @@ export const EDITS: Readonly<Record<string, Edit>> = {
   },
   'set merge options'(estate, random) {
     const options = random.some(NAMES, 4).map((name) => `${name}: ${random.pick(STRATEGIES)}`);
-    pickScope(estate, random).pillars[MERGE_OPTIONS] = `{${options.join(', ')}}`;
+    pickScope(estate, random).pillars[MERGE_OPTIONS_PILLAR] = `{${options.join(', ')}}`;
   },
   'change a rule'({ collections }, random) {
     random.pick(Object.values(collections)).rule = random.chance(0.7) ? generateRule(random) : undefined;
@@ -121,7 +121,7 @@ export const EDITS: Readonly<Record<string, Edit>> = {
 };
 
 /** Returns each file's path within the folder and its contents. */
-export function filesOf({ base, dev, collections, minions }: GeneratedEstate): [string, string][] {
+export function toEstateFiles({ base, dev, collections, minions }: GeneratedEstate): [string, string][] {
   const toFiles = (folder: string, scopes: Readonly<Record<string, Scope>>) =>
     Object.entries(scopes).map(([id, scope]): [string, string] => [
       `${folder}/${id}.yaml`,

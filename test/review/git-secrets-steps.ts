@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Cli } from '../../packages/cli/test/support.ts';
+import type { TestCli } from '../../packages/cli/test/support.ts';
 
 /** The tools of the files suite, whose repository `main` owns the whole estate. */
-export type Repository = {
-  run(line: string, code?: number, options?: Parameters<Cli['pipe']>[1]): Promise<string>;
+export type TestRepository = {
+  run(line: string, code?: number, options?: Parameters<TestCli['pipe']>[1]): Promise<string>;
   /** Runs a script as the CI job that may apply, and returns its exit code and output. */
   runApplyJob(script: string): Promise<string>;
   git(...args: string[]): string;
@@ -26,7 +26,7 @@ const SETTINGS = 'estate/estate.yaml';
 const KEY = 'key-from-the-vendor';
 
 /** Tests that secrets survive everyday git. Each test continues from the previous one. */
-export function testGitSecrets(repository: Repository): void {
+export function testGitSecrets(repository: TestRepository): void {
   const { run, git, commit, textOf, save, edit, undo } = repository;
   const fetchPillar = async () => (await repository.received('pay-1')) as ReceivedPillar;
   const asEditor = () => ({ env: { COLONNADE_TOKEN_FILE: repository.tokenFile('dev') } });

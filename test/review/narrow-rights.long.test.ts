@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { type ApiClient, type BridgeClient, createApiClient } from '@colonnade/embedded';
-import { plain, sendPlain } from '../../services/pillar-api/test/support.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { sendPlain, toPlainBody } from '../../services/pillar-api/test/support.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 type Row = Record<string, unknown>;
 
 let world: TestStack;
-let write: ReturnType<typeof writeEstate>;
+let write: ReturnType<typeof createEstateWriter>;
 let east: BridgeClient;
 let west: BridgeClient;
 before(async () => {
-  world = await stackForTests({ env: { PILLARENV_POLICY: 'trust', DENIALS_PER_MINUTE: '10000' } });
-  write = writeEstate(world.api);
+  world = await startTestStack({ env: { PILLARENV_POLICY: 'trust', DENIALS_PER_MINUTE: '10000' } });
+  write = createEstateWriter(world.api);
   east = world.bridge(await world.addMaster('east'));
   west = world.bridge(await world.addMaster('west'));
   await callOk('PUT /review', { enabled: true });
@@ -29,7 +29,7 @@ const IF_ABSENT = { 'if-none-match': '*' };
 async function callApi(client: ApiClient, route: string, body?: object, headers = {}): Promise<Row> {
   const [method = '', url = ''] = route.split(' ');
   const response = await sendPlain(client, method, url, body, { 'colonnade-reason': 'Testing', ...headers });
-  return { ...plain(response), status: response.status };
+  return { ...toPlainBody(response), status: response.status };
 }
 
 async function callOk(route: string, body?: object, headers = {}, client = world.api): Promise<Row> {

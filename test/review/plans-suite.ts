@@ -4,25 +4,25 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { COLLECTIONS_KEY, decodeTree, type Effects, zPlan } from '@colonnade/contracts';
-import { orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { parseValue, stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { openShell } from '../../packages/cli/test/shell.ts';
-import { bundledCli, type Cli, environmentOf } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv, type TestCli } from '../../packages/cli/test/support.ts';
 import { diffValues } from '../../services/pillar-api/src/history/diff.ts';
-import { reasonToSkip } from '../salt/full-stack.ts';
-import { generatedCases } from '../support/generated-cases.ts';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
+import { findSaltSkipReason } from '../salt/full-stack.ts';
+import { getCaseCount } from '../support/generated-cases.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../support/mongo.ts';
 import { createRandom } from '../support/random.ts';
 import type { SaltVersion } from '../support/salt.ts';
 import { seed } from '../support/seed.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import {
   EDITS,
-  filesOf,
   type GeneratedEstate,
   generateEstate,
   MASTER,
   MINIONS,
-  SPARE,
+  SPARE_MINION,
+  toEstateFiles,
 } from './generated-estate.ts';
 import { startSaltCompiler } from './salt-compiler.ts';
 
@@ -33,11 +33,11 @@ type ValueChange = { path: string; before?: Value | undefined; after?: Value | u
 
 /** Each commit starts with a different kind of edit, so that even a small sample covers all kinds. */
 const KINDS = Object.entries(EDITS);
-const COMMITS = generatedCases(100, KINDS.length + 1);
+const COMMITS = getCaseCount(100, KINDS.length + 1);
 
 /** Adds a test that the plan for each generated commit matches the change in the pillars that Salt compiles. */
 export async function testPlans(version: SaltVersion, store: Store): Promise<void> {
-  const skip = (await reasonToSkip()) || (store === 'MongoDB' && (await skipWithoutMongo()));
+  const skip = (await findSaltSkipReason()) || (store === 'MongoDB' && (await skipWithoutMongo()));
   test(
     `${COMMITS} plans predict what changes in Salt ${version}, on ${store}`,
     { skip, timeout: 1_200_000 },
@@ -47,19 +47,19 @@ export async function testPlans(version: SaltVersion, store: Store): Promise<voi
 
 async function comparePlans(t: TestContext, version: SaltVersion, store: Store): Promise<void> {
   await using mongo = store === 'MongoDB' ? await mongoForTests() : undefined;
-  await using world = await stackForTests({ env: mongo ? storeEnv(mongo, mongo.freshDatabase()) : {} });
-  await using cli = await bundledCli(environmentOf(world));
+  await using world = await startTestStack({ env: mongo ? buildStoreEnv(mongo, mongo.freshDatabase()) : {} });
+  await using cli = await createBundledCli(getStackEnv(world));
   const { redisUser: username, redisPassword: password, token } = await world.addMaster(MASTER, ['dev']);
   const bridge = { master: MASTER, port: world.stack.redis.port, username, password, token };
   await using salt = await startSaltCompiler(cli.dir, version, bridge);
-  for (const id of [...MINIONS, SPARE]) await writeEstate(world.api).minion(MASTER, id, []);
+  for (const id of [...MINIONS, SPARE_MINION]) await createEstateWriter(world.api).minion(MASTER, id, []);
   const sh = await openShell(cli);
   await sh('git init --quiet --initial-branch=main');
   for (const line of ['review enable', 'repository create main --all', 'pull estate --repository main'])
     await runOk(cli, line);
   const compileAll = async (): Promise<Pillars> => {
     const pillars = new Map();
-    for (const id of [...MINIONS, SPARE])
+    for (const id of [...MINIONS, SPARE_MINION])
       pillars.set(id, [await salt.compile(id, undefined), await salt.compile(id, 'dev')]);
     return pillars;
   };
@@ -103,14 +103,14 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
   assert.ok(stats.withEffects > COMMITS / 4, 'too few commits reach a minion');
 }
 
-async function runOk(cli: Cli, line: string): Promise<void> {
+async function runOk(cli: TestCli, line: string): Promise<void> {
   const { code, stdout, stderr } = await cli.pipe(line.split(' '));
   assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
 }
 
 function writeFolder(folder: string, estate: GeneratedEstate): void {
   rmSync(path.join(folder, 'collections'), { recursive: true, force: true });
-  for (const [file, text] of filesOf(estate)) {
+  for (const [file, text] of toEstateFiles(estate)) {
     mkdirSync(path.dirname(path.join(folder, file)), { recursive: true });
     writeFileSync(path.join(folder, file), text);
   }
@@ -135,7 +135,7 @@ function checkEffects({ changes, affected, more }: Effects, before: Pillars, aft
   assert.deepEqual([affected, more], [actual.filter((lines) => lines.length > 0).length, false]);
   for (const { count, minions, env, new_minion } of changes) {
     assert.equal(count, minions.length);
-    assert.equal(new_minion, env === undefined && minions.includes(`${MASTER}/${SPARE}`));
+    assert.equal(new_minion, env === undefined && minions.includes(`${MASTER}/${SPARE_MINION}`));
   }
 }
 
@@ -164,5 +164,5 @@ function listDifferences(previous: ValueObject, current: ValueObject): string[] 
 }
 
 function formatChange({ path, before, after }: ValueChange): string {
-  return `${path} ${[before, after].map((side) => (side === undefined ? 'none' : orderedText(side))).join(' -> ')}`;
+  return `${path} ${[before, after].map((side) => (side === undefined ? 'none' : stringifyOrdered(side))).join(' -> ')}`;
 }

@@ -1,12 +1,12 @@
 import { after, describe } from 'node:test';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../support/mongo.ts';
 import { testProtections } from './protections-suite.ts';
 
 describe('protections and proposals, on MongoDB', { skip: await skipWithoutMongo() }, () => {
   const resources = new AsyncDisposableStack();
   testProtections(async () => {
     const mongo = resources.use(await mongoForTests());
-    return storeEnv(mongo, mongo.freshDatabase());
+    return buildStoreEnv(mongo, mongo.freshDatabase());
   });
   after(() => resources.disposeAsync());
 });

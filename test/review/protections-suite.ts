@@ -7,10 +7,15 @@ import { LIMITS } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
 import { openShell, splitWords } from '../../packages/cli/test/shell.ts';
-import { bundledCli, type Cli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
+import {
+  createBundledCli,
+  getStackEnv,
+  type TestCli,
+  writePrivateFile,
+} from '../../packages/cli/test/support.ts';
 import { startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { plain, sendPlain } from '../../services/pillar-api/test/support.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { sendPlain, toPlainBody } from '../../services/pillar-api/test/support.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
@@ -27,7 +32,7 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
   const resources = new AsyncDisposableStack();
   const tokens = new Map<string, string>();
   let world: TestStack;
-  let cli: Cli;
+  let cli: TestCli;
   let bridge: BridgeClient;
   let platform: Awaited<ReturnType<typeof startOidcIssuer>>;
   let ntp: string;
@@ -38,20 +43,20 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
       url: AUDIENCE,
       ci: [{ name: 'estate', claims: { project_id: '42' }, issuer: platform.url, roles: [] }],
     };
-    const SIGN_IN_FILE = await privateFile(
+    const SIGN_IN_FILE = await writePrivateFile(
       resources.use(await tempDir('protections')).path,
       'sign-in.json',
       JSON.stringify(signIn),
     );
-    world = resources.use(await stackForTests({ env: { ...(await getStoreEnv()), SIGN_IN_FILE } }));
-    cli = resources.use(await bundledCli(environmentOf(world)));
+    world = resources.use(await startTestStack({ env: { ...(await getStoreEnv()), SIGN_IN_FILE } }));
+    cli = resources.use(await createBundledCli(getStackEnv(world)));
     await openShell(cli);
     bridge = world.bridge(await world.addMaster('m1'));
     tokens.set('admin', world.stack.secrets.adminToken);
     for (const [sub, role] of Object.entries(USERS)) await addToken(sub, sub, role);
     await change('admin', 'PUT /masters/m1', { envs: ['live'], on_unknown_minion: 'register' });
     await callApi('admin', 'POST /masters', { id: 'm2', envs: ['dev'] });
-    const write = writeEstate(world.api);
+    const write = createEstateWriter(world.api);
     await write.minion('m2', 'test-1', []);
     for (const [id, parent] of [
       ['all'],
@@ -90,8 +95,8 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
       ...extraHeaders,
     };
     const response = await sendPlain(world.api, method, url, body, headers);
-    assert.ok(!JSON.stringify(plain(response)).includes(SECRET), request);
-    return { ...plain(response), status: response.status } as Row & { status: number };
+    assert.ok(!JSON.stringify(toPlainBody(response)).includes(SECRET), request);
+    return { ...toPlainBody(response), status: response.status } as Row & { status: number };
   }
   const change = (user: string, request: string, body?: unknown) =>
     callApi(user, request, body, { 'if-match': '*' });
@@ -105,7 +110,9 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
     return String(id);
   }
   async function run(user: string, line: string, code = 0, stdin?: string): Promise<string> {
-    const env = { COLONNADE_TOKEN_FILE: await privateFile(cli.dir, `${user}.token`, tokens.get(user) ?? '') };
+    const env = {
+      COLONNADE_TOKEN_FILE: await writePrivateFile(cli.dir, `${user}.token`, tokens.get(user) ?? ''),
+    };
     const { code: exitCode, stdout, stderr } = await cli.pipe(splitWords(line), { env, stdin });
     assert.equal(exitCode, code, `${line}\n${stdout}${stderr}`);
     assert.ok(!(stdout + stderr).includes(SECRET), line);
@@ -567,7 +574,7 @@ export function testProtections(getStoreEnv: () => Promise<Record<string, string
   });
 
   test("a plan names a lapsed approval, and doesn't call a newly protected minion's secrets new", async () => {
-    await writeEstate(world.api).minion('m2', 'mail-1', []);
+    await createEstateWriter(world.api).minion('m2', 'mail-1', []);
     const minionPillar = { tgt_type: 'minion', master: 'm2', minion_id: 'mail-1', name: 'mailpw' };
     const { pid } = await callApi('admin', 'POST /pillars', {
       ...minionPillar,

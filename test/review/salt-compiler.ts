@@ -6,7 +6,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseValue, type ValueObject } from '@colonnade/value';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyLibrary, type SaltVersion } from '../support/salt.ts';
+import { copyRedisLibrary, type SaltVersion } from '../support/salt.ts';
 
 const here = import.meta.dirname;
 
@@ -17,7 +17,7 @@ const here = import.meta.dirname;
 export async function startSaltCompiler(dir: string, version: SaltVersion, colonnade: object) {
   const requirements = await readRequirements(path.join(here, `../salt/requirements-${version}.txt`));
   const python = await ensureVenv(`salt-${version}`, requirements);
-  await copyLibrary(path.join(dir, 'lib'));
+  await copyRedisLibrary(path.join(dir, 'lib'));
   const config = {
     id: 'master',
     root_dir: dir,

@@ -6,8 +6,8 @@ import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { build, type PluginBuild, stop } from 'esbuild';
-import { DIRECT_IMPORTS } from '../../scripts/bundle/direct-imports.ts';
-import { BUNDLE_OPTIONS, ENGLISH_ONLY, wrapForWarmStart } from '../../scripts/bundle/options.ts';
+import { DIRECT_IMPORTS_PLUGIN } from '../../scripts/bundle/direct-imports.ts';
+import { BUNDLE_OPTIONS, ENGLISH_ONLY_PLUGIN, wrapForWarmStart } from '../../scripts/bundle/options.ts';
 import { tempDir } from '../support/temp.ts';
 import { WRITER_HOST } from './threads.ts';
 
@@ -54,7 +54,7 @@ export async function bundleLibraries(root: string): Promise<void> {
   await build({
     ...BUNDLE_OPTIONS,
     entryPoints: [path.join(import.meta.dirname, 'writer-host.ts')],
-    plugins: [DIRECT_IMPORTS, ENGLISH_ONLY],
+    plugins: [DIRECT_IMPORTS_PLUGIN, ENGLISH_ONLY_PLUGIN],
     outfile: path.join(dir.path, WRITER_HOST),
   });
   await stop();

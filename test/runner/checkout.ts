@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { parseResults, RESULTS_FILE, type Result, type Results } from './results.ts';
+import { parseResults, RESULTS_FILE, type RecordedResult, type RecordedResults } from './results.ts';
 
-export type Code = Pick<Result, 'version' | 'commit' | 'uncommitted'>;
+export type CodeRevision = Pick<RecordedResult, 'version' | 'commit' | 'uncommitted'>;
 
 async function git(root: string, ...args: string[]): Promise<string> {
   // Without optional locks, git never gets in the way of someone who commits during a run.
@@ -19,7 +19,7 @@ export async function readVersion(root: string): Promise<string> {
 }
 
 /** @throws Error if this is not a git checkout */
-export async function readCode(root: string): Promise<Code> {
+export async function readCodeRevision(root: string): Promise<CodeRevision> {
   const commit = (await git(root, 'rev-parse', '--short=12', 'HEAD')).trim();
   return { version: await readVersion(root), commit, uncommitted: await digestChanges(root, commit) };
 }
@@ -28,7 +28,7 @@ export async function readCode(root: string): Promise<Code> {
  * Lists the files that differ from a commit, including new ones that git doesn't track yet.
  * @throws Error if the repository has no such commit
  */
-export async function changedSince(root: string, commit: string): Promise<string[]> {
+export async function listChangedFiles(root: string, commit: string): Promise<string[]> {
   const lists = await Promise.all([
     git(root, 'diff', '--name-only', '--no-renames', '-z', '--end-of-options', commit, '--'),
     git(root, 'ls-files', '--others', '--exclude-standard', '-z'),
@@ -39,7 +39,7 @@ export async function changedSince(root: string, commit: string): Promise<string
 
 /** Returns a digest of how the checkout differs from a commit, or undefined if it doesn't. */
 export async function digestChanges(root: string, commit: string): Promise<string | undefined> {
-  const files = await changedSince(root, commit);
+  const files = await listChangedFiles(root, commit);
   if (files.length === 0) return undefined;
   const hash = createHash('sha256');
   for (const file of files) {
@@ -49,6 +49,6 @@ export async function digestChanges(root: string, commit: string): Promise<strin
 }
 
 /** Returns the results in the last commit, which stay the same while a run records new ones. */
-export async function readCommittedResults(root: string): Promise<Results> {
+export async function readCommittedResults(root: string): Promise<RecordedResults> {
   return parseResults(await git(root, 'show', `HEAD:${RESULTS_FILE}`).catch(() => ''));
 }

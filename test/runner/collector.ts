@@ -1,5 +1,5 @@
 import type { EventData } from 'node:test';
-import type { Failure, FileResult, Skip } from './tally.ts';
+import type { FileResult, SkippedTest, TestFailure } from './tally.ts';
 
 /** The node:test events that say what became of a test. */
 export type TestEvent =
@@ -10,7 +10,7 @@ export type TestEvent =
 
 export const WHOLE_FILE = 'the file';
 
-export type Collector = {
+export type ResultCollector = {
   take(event: TestEvent): void;
   /** The name of the last test that began. */
   lastTest(): string | undefined;
@@ -18,9 +18,9 @@ export type Collector = {
 };
 
 /** Counts the tests of one file. In a shared process, they are wrapped in suites that are named after the file. */
-export function createCollector(file: string): Collector {
-  const failures: Failure[] = [];
-  const skips: Skip[] = [];
+export function createResultCollector(file: string): ResultCollector {
+  const failures: TestFailure[] = [];
+  const skips: SkippedTest[] = [];
   const names: string[] = [];
   let passed = 0;
   let lastTest: string | undefined;

@@ -19,11 +19,11 @@ const {
 export const SOAK_SWITCH = `export const isSoakTest = process.env.${'COLONNADE_TEST_SOAK'} === '1';`;
 
 /** Returns the source of a test file with one test. */
-export const testFile = (body = '', options = '{}') =>
+export const buildTestSource = (body = '', options = '{}') =>
   `import { test } from 'node:test';\ntest('one', ${options}, async () => { ${body} });\n`;
 
 /** Creates a small git checkout at version 1.0.0, with these files committed. */
-export async function fixtureTree(files: Record<string, string>) {
+export async function createFixtureTree(files: Record<string, string>) {
   const dir = await tempDir('tree');
   const root = dir.path;
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.com', '-c', 'commit.gpgSign=false'];

@@ -1,6 +1,6 @@
 // Most everyday files take longer to load their modules than to run their tests, so neighbors share a process.
-import type { Modules } from './modules.ts';
-import { isLong, isSoak } from './select-files.ts';
+import type { ModuleGraph } from './modules.ts';
+import { isLongTestFile, isSoakTestFile } from './select-files.ts';
 
 /** Matches code that changes its process in a way that a later file could notice. */
 const CHANGES_PROCESS =
@@ -10,9 +10,9 @@ const NEIGHBORHOOD = /^(?:(?:packages|services)\/[^/]+\/(?:src|test)|test\/[^/]+
 const MAX_FILES = 40;
 
 /** Divides files into groups that can each run in one process. The same files always give the same groups. */
-export function groupFiles(files: readonly string[], modules: Pick<Modules, 'textOf'>): string[][] {
+export function groupFiles(files: readonly string[], modules: Pick<ModuleGraph, 'textOf'>): string[][] {
   const needsOwnProcess = (file: string) =>
-    isLong(file) || isSoak(file) || CHANGES_PROCESS.test(modules.textOf(file));
+    isLongTestFile(file) || isSoakTestFile(file) || CHANGES_PROCESS.test(modules.textOf(file));
   const neighbors = Map.groupBy(files, (file) =>
     needsOwnProcess(file) ? file : (NEIGHBORHOOD.exec(file)?.[0] ?? file),
   );

@@ -7,11 +7,11 @@ import { test } from 'node:test';
 import { startJanitor } from '../support/janitor.ts';
 import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { fixtureTree, testFile } from './fixture-tree.ts';
+import { buildTestSource, createFixtureTree } from './fixture-tree.ts';
 
 const FILE = 'test/hosts.test.ts';
 /** Starts a host with a process of its own, reports both, and never ends. */
-const STARTS_HOST = testFile(`
+const STARTS_HOST = buildTestSource(`
   const { startNetwork } = await import(${JSON.stringify(import.meta.resolve('../support/kube-nodes/network.ts'))});
   const name = (await startNetwork(1)).namespace(1);
   const host = ['netns', 'exec', name, 'sh', '-c', 'echo $0 $$ >host; exec sleep 300', name];
@@ -22,7 +22,7 @@ for (const signal of ['SIGINT', 'SIGKILL'] as const) {
   test(`a run that gets ${signal} leaves no namespace, link or process behind`, {
     skip: skipWithoutNodes(),
   }, async () => {
-    await using tree = await fixtureTree({ [FILE]: STARTS_HOST });
+    await using tree = await createFixtureTree({ [FILE]: STARTS_HOST });
     const { child, ended } = tree.start([]);
     using _stopped = child;
     const readHost = async () =>

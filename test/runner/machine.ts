@@ -1,10 +1,10 @@
 import { cpus } from 'node:os';
 
 /** Time summed over all cores. */
-export type MachineUse = { busyMs: number; idleMs: number };
+export type CpuUsage = { busyMs: number; idleMs: number };
 
 /** Returns a function that says how the whole machine has spent its time since this call. */
-export function watchMachine(): () => MachineUse {
+export function trackCpuUsage(): () => CpuUsage {
   const before = readTotals();
   return () => {
     const now = readTotals();
@@ -12,7 +12,7 @@ export function watchMachine(): () => MachineUse {
   };
 }
 
-function readTotals(): MachineUse {
+function readTotals(): CpuUsage {
   const cores = cpus().map(({ times }) => times);
   return {
     busyMs: cores.reduce((sum, { user, nice, sys, irq }) => sum + user + nice + sys + irq, 0),

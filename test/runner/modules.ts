@@ -1,14 +1,14 @@
 // Follows the imports of test files, because tests and their sizes are often declared in helpers.
 import { globSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { relativeImports } from '../../scripts/checks/relative-imports.ts';
+import { listRelativeImports } from '../../scripts/checks/relative-imports.ts';
 
 /** Comments and imports of types load nothing. */
 const INERT = /^\s*(?:\/\/|\/?\*).*$|^(?:import|export) type (?:\{[^}]*\}|\w+) from .*$/gmu;
 /** An import whose path is a template literal, which may load any file that fits it. */
 const COMPUTED_IMPORT = /\bimport\(\s*`(\.[^`\n]+)`/gu;
 
-export type Modules = {
+export type ModuleGraph = {
   /** Returns a file's code without comments, or nothing if there is no such file. */
   textOf(file: string): string;
   /** Returns these files and everything that they load, directly or not. */
@@ -16,7 +16,7 @@ export type Modules = {
 };
 
 /** Reads each file only once, and only when it is needed. All paths are relative to the checkout. */
-export function readModules(root: string): Modules {
+export function createModuleGraph(root: string): ModuleGraph {
   const cache = new Map<string, { text: string; imports: string[] }>();
   const read = (file: string) => {
     const module = cache.get(file) ?? readModule(root, file);
@@ -45,5 +45,5 @@ function readModule(root: string, file: string): { text: string; imports: string
   const computed = [...text.matchAll(COMPUTED_IMPORT)].flatMap(([, name = '']) =>
     globSync(path.posix.join(path.posix.dirname(file), name.replace(/\$\{[^}]*\}/gu, '*')), { cwd: root }),
   );
-  return { text, imports: [...relativeImports(file, text), ...computed] };
+  return { text, imports: [...listRelativeImports(file, text), ...computed] };
 }

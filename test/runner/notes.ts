@@ -2,7 +2,7 @@
 // arrive even if the process then crashes or hangs.
 import { existsSync, readFileSync, writeSync } from 'node:fs';
 
-export type Note = {
+export type RunnerNote = {
   pid: number;
   /** The CPU time so far of the process and its reaped children. Available only on Linux. */
   processorMs: number | undefined;
@@ -13,8 +13,8 @@ export type Note = {
 const PREFIX = 'note for the runner: ';
 const NOTE_PATTERN = new RegExp(`${PREFIX}(.*)\\n`, 'gu');
 
-export function writeNote(filesEnded?: number): void {
-  const note: Note = { pid: process.pid, processorMs: readCpuMs(), filesEnded };
+export function writeRunnerNote(filesEnded?: number): void {
+  const note: RunnerNote = { pid: process.pid, processorMs: readCpuMs(), filesEnded };
   try {
     writeSync(2, `${PREFIX}${JSON.stringify(note)}\n`);
   } catch {
@@ -23,8 +23,8 @@ export function writeNote(filesEnded?: number): void {
 }
 
 /** Separates the notes in a piece of output from the rest. */
-export function takeNotes(output: string): { notes: Note[]; text: string } {
-  const notes = Array.from(output.matchAll(NOTE_PATTERN), ([, json = '']): Note => JSON.parse(json));
+export function extractRunnerNotes(output: string): { notes: RunnerNote[]; text: string } {
+  const notes = Array.from(output.matchAll(NOTE_PATTERN), ([, json = '']): RunnerNote => JSON.parse(json));
   return { notes, text: output.replace(NOTE_PATTERN, '') };
 }
 

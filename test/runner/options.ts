@@ -44,7 +44,7 @@ export type RunOptions = {
 };
 
 /** @throws Error for an unknown or invalid option, with the usage */
-export function readRunOptions(args: readonly string[]): RunOptions {
+export function parseRunOptions(args: readonly string[]): RunOptions {
   try {
     const { values, positionals } = parseArgs({
       args: [...args],

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipWithoutPrograms } from '../support/programs.ts';
-import { fixtureTree } from './fixture-tree.ts';
-import { readRunOptions } from './options.ts';
+import { createFixtureTree } from './fixture-tree.ts';
+import { parseRunOptions } from './options.ts';
 import { planRun } from './plan.ts';
-import { parseResults, RESULTS_FILE, type Result } from './results.ts';
+import { parseResults, RESULTS_FILE, type RecordedResult } from './results.ts';
 
 const skip = skipWithoutPrograms('git');
 
@@ -12,7 +12,7 @@ const toFileName = (letter: string) => `test/${letter}.soak.test.ts`;
 const emptyFiles = (letters: string) =>
   Object.fromEntries([...letters].map((letter) => [toFileName(letter), '']));
 
-function buildResultLine(letter: string, overrides: Partial<Result> = {}): string {
+function buildResultLine(letter: string, overrides: Partial<RecordedResult> = {}): string {
   const defaults = {
     suite: 'soak',
     at: '2030-01-01T00:00:00Z',
@@ -24,7 +24,7 @@ function buildResultLine(letter: string, overrides: Partial<Result> = {}): strin
 }
 
 async function planBatches(root: string, ...args: string[]): Promise<string[]> {
-  const { batches } = await planRun(root, readRunOptions(['--soak', ...args]));
+  const { batches } = await planRun(root, parseRunOptions(['--soak', ...args]));
   return batches.map((batch) => batch.map((file) => file[5]).join(''));
 }
 
@@ -34,7 +34,7 @@ test('shards split the committed times evenly, and stay the same while results c
   const times = Object.entries({ a: 10, b: 100, c: 50, d: 40 }).map(([letter, seconds]) =>
     buildResultLine(letter, { seconds }),
   );
-  await using tree = await fixtureTree({ ...emptyFiles('abcd'), [RESULTS_FILE]: times.join('') });
+  await using tree = await createFixtureTree({ ...emptyFiles('abcd'), [RESULTS_FILE]: times.join('') });
   const split = () => Promise.all(['1/2', '2/2'].map((shard) => planBatches(tree.root, '--shard', shard)));
   assert.deepEqual(await split(), [['b'], ['cda']]);
   await tree.write({ [RESULTS_FILE]: buildResultLine('a', { seconds: 900 }) });
@@ -43,7 +43,7 @@ test('shards split the committed times evenly, and stay the same while results c
 });
 
 test('simulated hosts and rolling upgrades run alone, and earlier failures come last', { skip }, async () => {
-  await using tree = await fixtureTree({
+  await using tree = await createFixtureTree({
     ...emptyFiles('abc'),
     [toFileName('h')]: "import './deploy/hosts.ts';",
     [toFileName('i')]: "import './support/kubeadm/cluster.ts';",
@@ -73,6 +73,6 @@ test('when results are concatenated, the latest one for a file counts', () => {
 
 test('an invalid budget or shard is refused', () => {
   for (const option of ['--budget=0', '--budget=1h', '--shard=0/2', '--shard=3/2', '--shard=2']) {
-    assert.throws(() => readRunOptions([option]), /must .*, but it is "/u, option);
+    assert.throws(() => parseRunOptions([option]), /must .*, but it is "/u, option);
   }
 });

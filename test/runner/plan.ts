@@ -1,13 +1,20 @@
 // Decides which of the selected files a run takes on, and how long each of them should take.
 import { digestChanges, readCommittedResults, readVersion } from './checkout.ts';
 import { groupFiles } from './groups.ts';
-import { readModules } from './modules.ts';
+import { createModuleGraph } from './modules.ts';
 import type { RunOptions, Shard, Suite } from './options.ts';
-import { findObjection, keyOf, type Result, type Results, readResults, suiteOf } from './results.ts';
-import { type Forecast, longestFirst } from './schedule.ts';
+import {
+  findReleaseBlocker,
+  getResultKey,
+  getSuite,
+  type RecordedResult,
+  type RecordedResults,
+  readResults,
+} from './results.ts';
+import { sortLongestFirst, type WorkloadForecast } from './schedule.ts';
 import { selectFiles } from './select-files.ts';
 
-export type Plan = Omit<Forecast, 'waitsForBuild'> & {
+export type RunPlan = Omit<WorkloadForecast, 'waitsForBuild'> & {
   /** The files of a batch run side by side. */
   batches: string[][];
   /** Divides files among processes. */
@@ -20,13 +27,13 @@ export type Plan = Omit<Forecast, 'waitsForBuild'> & {
 const TYPICAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60 };
 
 /** @throws Error when a path matches no test, or the results file is damaged */
-export async function planRun(root: string, options: RunOptions): Promise<Plan> {
+export async function planRun(root: string, options: RunOptions): Promise<RunPlan> {
   const { suite, shard, resume, missing } = options;
   const selected = await selectFiles(root, options);
   const results = await readResults(root);
-  const findResult = (file: string) => results.get(keyOf(file, suite));
-  const modules = readModules(root);
-  const slowFiles = selected.filter((file) => suiteOf(file, suite) !== 'everyday');
+  const findResult = (file: string) => results.get(getResultKey(file, suite));
+  const modules = createModuleGraph(root);
+  const slowFiles = selected.filter((file) => getSuite(file, suite) !== 'everyday');
   const findImporters = (helper: string) =>
     new Set(slowFiles.filter((file) => modules.loadedBy([file]).includes(helper)));
   const hostFiles = findImporters('test/deploy/hosts.ts').union(
@@ -35,15 +42,15 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   const clusterFiles = findImporters('test/faults/cluster/cluster.ts');
   // Without a result, guess by what the file starts. The files in test/ tend to run the whole system.
   const guessSeconds = (file: string) => {
-    const typicalSeconds = TYPICAL_SECONDS[suiteOf(file, suite)];
+    const typicalSeconds = TYPICAL_SECONDS[getSuite(file, suite)];
     if (hostFiles.has(file)) return 20 * typicalSeconds;
     if (clusterFiles.has(file) || file.includes('.kube.')) return 5 * typicalSeconds;
     return file.startsWith('test/') ? 2 * typicalSeconds : typicalSeconds;
   };
 
   // A failed or skipped file may have ended early, so only a pass says how long a file takes.
-  const createEstimator = (pastResults: Results) => (file: string) => {
-    const result = pastResults.get(keyOf(file, suite));
+  const createEstimator = (pastResults: RecordedResults) => (file: string) => {
+    const result = pastResults.get(getResultKey(file, suite));
     return result?.outcome === 'passed' ? result.seconds : guessSeconds(file);
   };
   const shardFiles =
@@ -56,7 +63,7 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   const files: string[] = [];
   for (const file of shardFiles) {
     const result = findResult(file);
-    if (missing && findObjection(result, version) === undefined) continue;
+    if (missing && findReleaseBlocker(result, version) === undefined) continue;
     if (!(resume && result?.outcome === 'passed' && (await passedOnThisCode(result)))) files.push(file);
   }
 
@@ -67,7 +74,7 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
   const runsAlone = (file: string) => suite === 'soak' && demanding.has(file);
   const toBatches = (subset: string[]) => [
     subset.filter((file) => !runsAlone(file)),
-    ...longestFirst(subset.filter(runsAlone), estimateSeconds).map((file) => [file]),
+    ...sortLongestFirst(subset.filter(runsAlone), estimateSeconds).map((file) => [file]),
   ];
   // Files that didn't pass come last, or else they could use up the budget of every attempt to continue.
   const isRetry = (file: string) =>
@@ -91,10 +98,10 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
 function takeShard(
   files: readonly string[],
   { index, count }: Shard,
-  estimateSeconds: Plan['secondsOf'],
+  estimateSeconds: RunPlan['secondsOf'],
 ): string[] {
   const loads = Array.from({ length: Math.min(count, files.length) }, () => 0);
-  return longestFirst(files.toSorted(), estimateSeconds).filter((file) => {
+  return sortLongestFirst(files.toSorted(), estimateSeconds).filter((file) => {
     const minLoad = Math.min(...loads);
     const lightest = loads.indexOf(minLoad);
     loads[lightest] = minLoad + estimateSeconds(file);
@@ -103,7 +110,7 @@ function takeShard(
 }
 
 /** Returns a function that says whether a result comes from the code that the checkout has now. */
-function createCheckoutMatcher(root: string): (result: Result) => Promise<boolean> {
+function createCheckoutMatcher(root: string): (result: RecordedResult) => Promise<boolean> {
   const digests = new Map<string, string | undefined>();
   return async ({ commit, uncommitted }) => {
     if (!digests.has(commit))

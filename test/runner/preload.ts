@@ -5,13 +5,13 @@ import path from 'node:path';
 import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { loadLibraries } from './load-libraries.ts';
-import { writeNote } from './notes.ts';
-import { startThreadsCheaply } from './threads.ts';
+import { writeRunnerNote } from './notes.ts';
+import { enableWorkerReuse } from './threads.ts';
 
 const bundles = process.env.COLONNADE_TEST_BUNDLES;
 const libraries = process.env.COLONNADE_TEST_LIBRARIES;
 if (libraries !== undefined) loadLibraries(libraries);
-if (bundles !== undefined && libraries !== undefined) startThreadsCheaply(bundles, path.dirname(libraries));
+if (bundles !== undefined && libraries !== undefined) enableWorkerReuse(bundles, path.dirname(libraries));
 
 // Skip Node.js's symlink resolution for relative imports, which takes a sixth of a test file's startup time.
 registerHooks({
@@ -22,6 +22,6 @@ registerHooks({
 });
 
 if (isMainThread) {
-  writeNote();
-  process.on('exit', () => writeNote());
+  writeRunnerNote();
+  process.on('exit', () => writeRunnerNote());
 }

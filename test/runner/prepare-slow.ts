@@ -1,9 +1,9 @@
 import path from 'node:path';
-import type { Report } from '@colonnade/embedded/servers';
+import type { ReportProgress } from '@colonnade/embedded/servers';
 import { findKube } from '../support/find-kube.ts';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
 import { ensureVenv, readRequirements, skipWithoutSalt } from '../support/python.ts';
-import { isLong, isSoak } from './select-files.ts';
+import { isLongTestFile, isSoakTestFile } from './select-files.ts';
 
 /** Folders of slow tests, each with the Go program that they need. */
 const goPrograms = [
@@ -18,10 +18,10 @@ const goPrograms = [
  * reports any failure itself.
  * @returns a function that says whether a file would have to wait for a build
  */
-export function prepareSlow(
+export function startBackgroundBuilds(
   root: string,
   files: readonly string[],
-  report: Report,
+  report: ReportProgress,
 ): (file: string) => boolean {
   const waiting = new Set<readonly string[]>();
   const prepare = (
@@ -41,7 +41,7 @@ export function prepareSlow(
   let goBuilds: Promise<unknown> = Promise.resolve();
   for (const [tests, program] of skipWithoutGo() === false ? goPrograms : []) {
     prepare(
-      (file) => file.startsWith(tests) && (isLong(file) || isSoak(file)),
+      (file) => file.startsWith(tests) && (isLongTestFile(file) || isSoakTestFile(file)),
       () => {
         goBuilds = goBuilds
           .then(() => buildGo(path.join(root, program)))
@@ -57,10 +57,14 @@ export function prepareSlow(
   return (file) => [...waiting].some((dependents) => dependents.includes(file));
 }
 
-async function prepareSalt(root: string, dependents: readonly string[], report: Report): Promise<void> {
+async function prepareSalt(
+  root: string,
+  dependents: readonly string[],
+  report: ReportProgress,
+): Promise<void> {
   if (await skipWithoutSalt()) return;
   // Only the soak run tests older versions.
-  const versions = dependents.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];
+  const versions = dependents.some(isSoakTestFile) ? ['3008', '3007', '3006'] : ['3008'];
   for (const version of versions) {
     const requirements = path.join(root, 'test', 'salt', `requirements-${version}.txt`);
     await ensureVenv(`salt-${version}`, await readRequirements(requirements)).catch((error: Error) =>

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import type { MachineUse } from './machine.ts';
+import type { CpuUsage } from './machine.ts';
 import type { FileResult, Tally } from './tally.ts';
 
 /** The number of output lines to show for a failed file. */
@@ -10,7 +10,7 @@ const slowestFiles = 10;
 const longestFileMinutes = 15;
 
 /** Prints one line for a finished file. For a failed file, also prints each failure in full and the file's output. */
-export function printFile(result: FileResult, progress: string, requireAll: boolean): void {
+export function printFileResult(result: FileResult, progress: string, requireAll: boolean): void {
   const { file, passed, failures, skips, output } = result;
   const failed = failures.length > 0 || (requireAll && skips.length > 0);
   const parts = [`${passed} passed`];
@@ -65,7 +65,7 @@ export function printSlowest({ results }: Tally): void {
 }
 
 /** Prints the whole cost of a run. The files' own times leave out builds, shared servers and killed processes. */
-export function printMachineUse({ busyMs, idleMs }: MachineUse, preparingMs: number): void {
+export function printCpuUsage({ busyMs, idleMs }: CpuUsage, preparingMs: number): void {
   console.log(
     `all cores: ${formatSeconds(busyMs)} busy, ${formatSeconds(idleMs)} idle. Preparing took ${formatSeconds(preparingMs)}.`,
   );

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { checkResults } from '../../scripts/release/check-results.ts';
+import { checkTestResults } from '../../scripts/release/check-results.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { fixtureTree, SOAK_SWITCH, testFile } from './fixture-tree.ts';
+import { buildTestSource, createFixtureTree, SOAK_SWITCH } from './fixture-tree.ts';
 import { RESULTS_FILE, readResults } from './results.ts';
 
 const [A, B, C] = ['test/a.soak.test.ts', 'test/b.soak.test.ts', 'test/c.soak.test.ts'] as const;
-const HANGS = testFile('if (process.env.HANG) await new Promise(() => setInterval(() => {}, 1000));');
+const HANGS = buildTestSource('if (process.env.HANG) await new Promise(() => setInterval(() => {}, 1000));');
 
 const readOutcomes = async (root: string) =>
   Object.fromEntries([...(await readResults(root)).values()].map(({ file, outcome }) => [file, outcome]));
@@ -16,7 +16,7 @@ const readOutcomes = async (root: string) =>
 describe('the soak run', () => {
   for (const signal of ['SIGKILL', 'SIGINT'] as const) {
     it(`resumes after ${signal}, and loses only the file that was running`, async () => {
-      await using tree = await fixtureTree({ [A]: testFile(), [B]: HANGS });
+      await using tree = await createFixtureTree({ [A]: buildTestSource(), [B]: HANGS });
       const { child, ended } = tree.start(['--soak'], { HANG: '1' });
       try {
         await waitFor('the first result', async () => (await readResults(tree.root)).size > 0, {
@@ -37,8 +37,12 @@ describe('the soak run', () => {
   }
 
   it('records what happened, and repeats whatever did not pass', async () => {
-    const files = { [A]: testFile(), [B]: testFile('throw 1;'), [C]: testFile('', '{ skip: true }') };
-    await using tree = await fixtureTree(files);
+    const files = {
+      [A]: buildTestSource(),
+      [B]: buildTestSource('throw 1;'),
+      [C]: buildTestSource('', '{ skip: true }'),
+    };
+    await using tree = await createFixtureTree(files);
     assert.equal((await tree.start(['--soak'], { COLONNADE_TEST_SEED: '77' }).ended).status, 1);
     assert.deepEqual(await readOutcomes(tree.root), { [A]: 'passed', [B]: 'failed', [C]: 'skipped' });
     const { at, seconds, cpuSeconds, ...rest } = (await readResults(tree.root)).get(`${A} soak`) ?? {};
@@ -53,13 +57,13 @@ describe('the soak run', () => {
     assert.deepEqual(rest, expected);
     assert.equal(typeof seconds, 'number');
     assert.equal(typeof cpuSeconds, process.platform === 'linux' ? 'number' : 'undefined');
-    assert.deepEqual((await checkResults(tree.root)).lines.slice(0, 3), [
+    assert.deepEqual((await checkTestResults(tree.root)).lines.slice(0, 3), [
       'Still to pass in npm run test:soak:',
       `  ${B}: failed with seed 77`,
       `  ${C}: skipped some tests`,
     ]);
 
-    await tree.commit({ [B]: testFile(), [C]: testFile() });
+    await tree.commit({ [B]: buildTestSource(), [C]: buildTestSource() });
     assert.deepEqual((await tree.run('--soak', '--missing')).ran, [B, C]);
     // Only A passed on earlier code.
     assert.deepEqual((await tree.run('--soak', '--resume')).ran, [A]);
@@ -68,19 +72,19 @@ describe('the soak run', () => {
   });
 
   it('keeps the seed of a failure until the file passes with it', async () => {
-    const dependsOnSeed = testFile(`if (process.env['COLONNADE_TEST_SEED'] === '7700000') throw 1;`);
-    await using tree = await fixtureTree({ [A]: dependsOnSeed });
+    const dependsOnSeed = buildTestSource(`if (process.env['COLONNADE_TEST_SEED'] === '7700000') throw 1;`);
+    await using tree = await createFixtureTree({ [A]: dependsOnSeed });
     await tree.start(['--soak'], { COLONNADE_TEST_SEED: '7700000' }).ended;
     assert.equal((await tree.run('--soak', '--missing')).status, 1);
-    assert.equal((await checkResults(tree.root)).lines[1], `  ${A}: failed with seed 7700000`);
+    assert.equal((await checkTestResults(tree.root)).lines[1], `  ${A}: failed with seed 7700000`);
 
-    await tree.commit({ [A]: testFile() });
+    await tree.commit({ [A]: buildTestSource() });
     assert.match((await tree.run('--soak')).stdout, /^seed 7700000 for /mu);
     assert.doesNotMatch((await tree.run('--soak')).stdout, /7700000/u);
   });
 
   it('stops at its budget without claiming success', async () => {
-    await using tree = await fixtureTree({ [A]: testFile(), [B]: testFile() });
+    await using tree = await createFixtureTree({ [A]: buildTestSource(), [B]: buildTestSource() });
     const first = await tree.run('--soak', '--budget', '0.001');
     assert.deepEqual([first.status, first.ran], [2, [A]]);
     assert.match(first.stdout, /^unfinished: 1 of 2 files did not start\. To continue, use --resume\.$/mu);
@@ -89,21 +93,25 @@ describe('the soak run', () => {
   });
 
   it('keeps the results of shards that run in one checkout at the same time', async () => {
-    await using tree = await fixtureTree({ [A]: testFile(), [B]: testFile(), [C]: testFile() });
+    await using tree = await createFixtureTree({
+      [A]: buildTestSource(),
+      [B]: buildTestSource(),
+      [C]: buildTestSource(),
+    });
     const shards = await Promise.all(['1/2', '2/2'].map((shard) => tree.run('--soak', '--shard', shard)));
     assert.deepEqual(
       shards.map(({ ran }) => ran),
       [[A, C], [B]],
     );
-    assert.equal((await checkResults(tree.root)).isComplete, true);
+    assert.equal((await checkTestResults(tree.root)).isComplete, true);
   });
 
   it('does not credit a commit with uncommitted changes, even those made during the run', async () => {
-    const edits = testFile(`(await import('node:fs')).writeFileSync('new.txt', '');`);
-    await using tree = await fixtureTree({ [A]: edits, [B]: testFile() });
+    const edits = buildTestSource(`(await import('node:fs')).writeFileSync('new.txt', '');`);
+    await using tree = await createFixtureTree({ [A]: edits, [B]: buildTestSource() });
     await tree.run('--soak', A);
     assert.match((await tree.run('--soak', B)).stderr, /will not count for a release/u);
-    assert.deepEqual((await checkResults(tree.root)).lines.slice(1, 3), [
+    assert.deepEqual((await checkTestResults(tree.root)).lines.slice(1, 3), [
       `  ${A}: ran with uncommitted changes`,
       `  ${B}: ran with uncommitted changes`,
     ]);
@@ -111,7 +119,9 @@ describe('the soak run', () => {
   });
 
   it('records nothing when a pattern leaves tests out', async () => {
-    await using tree = await fixtureTree({ [A]: `${testFile()} test('two', () => { throw 1; });` });
+    await using tree = await createFixtureTree({
+      [A]: `${buildTestSource()} test('two', () => { throw 1; });`,
+    });
     const { stderr } = await tree.start(['--soak'], { NODE_OPTIONS: '--test-name-pattern=one' }).ended;
     assert.match(stderr, /no results are recorded, because --test-name-pattern/u);
     assert.equal((await readResults(tree.root)).size, 0);
@@ -120,13 +130,13 @@ describe('the soak run', () => {
 
 it('a release needs a result from every suite that runs a file, at the current version', async () => {
   const [quick, long] = ['test/quick.test.ts', 'test/slow.long.test.ts'];
-  await using tree = await fixtureTree({
-    [quick]: `import './switch.ts';\n${testFile()}`,
+  await using tree = await createFixtureTree({
+    [quick]: `import './switch.ts';\n${buildTestSource()}`,
     'test/switch.ts': SOAK_SWITCH,
-    [long]: testFile(),
+    [long]: buildTestSource(),
   });
   const listMissingResults = async () => {
-    const { isComplete, lines } = await checkResults(tree.root);
+    const { isComplete, lines } = await checkTestResults(tree.root);
     const files = lines.filter((line) => line.startsWith('  test/')).map((line) => line.trim());
     assert.equal(isComplete, files.length === 0);
     return files;
@@ -144,7 +154,7 @@ it('a release needs a result from every suite that runs a file, at the current v
     'packages/a/README.md': '',
     'packages/a/test/helper.ts': '',
   });
-  assert.deepEqual((await checkResults(tree.root)).lines, [
+  assert.deepEqual((await checkTestResults(tree.root)).lines, [
     `1 source file has changed since the oldest result (${quick}, commit ${tree.firstCommit}).`,
     'Every test file has passed since the version was raised to 1.0.0.',
   ]);

@@ -1,11 +1,11 @@
 import process from 'node:process';
-import type { Report } from '@colonnade/embedded/servers';
-import { digestChanges, readCode } from './checkout.ts';
+import type { ReportProgress } from '@colonnade/embedded/servers';
+import { digestChanges, readCodeRevision } from './checkout.ts';
 import type { Suite } from './options.ts';
-import { type Result, saveResult, suiteOf } from './results.ts';
+import { getSuite, type RecordedResult, saveResult } from './results.ts';
 import type { FileResult } from './tally.ts';
 
-export type Recorder = (result: FileResult, seed: number) => Promise<void>;
+export type ResultRecorder = (result: FileResult, seed: number) => Promise<void>;
 
 /** With one of these in NODE_OPTIONS, node:test leaves tests out without reporting them as skipped. */
 const FILTER_FLAG = /--test[-_](?:name[-_]pattern|skip[-_]pattern|only|rerun[-_]failures)/u;
@@ -14,8 +14,8 @@ const FILTER_FLAG = /--test[-_](?:name[-_]pattern|skip[-_]pattern|only|rerun[-_]
 export async function startRecording(
   root: string,
   suite: Suite,
-  report: Report,
-): Promise<Recorder | undefined> {
+  report: ReportProgress,
+): Promise<ResultRecorder | undefined> {
   const filter = FILTER_FLAG.exec(process.env.NODE_OPTIONS ?? '');
   if (filter)
     return void report(`no results are recorded, because ${filter[0]} in NODE_OPTIONS leaves tests out`);
@@ -23,7 +23,7 @@ export async function startRecording(
     return void report(
       'no results are recorded, because COLONNADE_TEST_SOAK is set. Use npm run test:soak instead.',
     );
-  const revision = await readCode(root).catch(() => undefined);
+  const revision = await readCodeRevision(root).catch(() => undefined);
   if (!revision)
     return void report('no results are recorded, because git cannot name the commit of this folder');
   if (revision.uncommitted)
@@ -37,7 +37,7 @@ export async function startRecording(
       report(`the checkout changed during the run, so ${result.file} must run again`);
     await saveResult(root, {
       file: result.file,
-      suite: suiteOf(result.file, suite),
+      suite: getSuite(result.file, suite),
       at: new Date().toISOString(),
       outcome: classifyOutcome(result),
       ...revision,
@@ -53,7 +53,7 @@ export async function startRecording(
   };
 }
 
-function classifyOutcome({ failures, skips }: FileResult): Result['outcome'] {
+function classifyOutcome({ failures, skips }: FileResult): RecordedResult['outcome'] {
   if (failures.length > 0) return 'failed';
   return skips.length > 0 ? 'skipped' : 'passed';
 }

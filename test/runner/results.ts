@@ -5,11 +5,11 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { withLock } from '../../scripts/bootstrap/lock.mjs';
 import type { Suite } from './options.ts';
-import { isLong, isSoak } from './select-files.ts';
+import { isLongTestFile, isSoakTestFile } from './select-files.ts';
 
 export const RESULTS_FILE = 'test/results.jsonl';
 
-export type Result = {
+export type RecordedResult = {
   file: string;
   /** A file that does more in the soak run has a second result for that run. */
   suite: Suite;
@@ -26,18 +26,18 @@ export type Result = {
   cpuSeconds?: number | undefined;
 };
 
-export type Results = ReadonlyMap<string, Result>;
+export type RecordedResults = ReadonlyMap<string, RecordedResult>;
 
 /** Returns the suite that a file's result belongs to. `npm test -- PATH` can run files of any suite. */
-export function suiteOf(file: string, run: Suite): Suite {
-  if (run === 'soak' || isSoak(file)) return 'soak';
-  return isLong(file) ? 'long' : 'everyday';
+export function getSuite(file: string, run: Suite): Suite {
+  if (run === 'soak' || isSoakTestFile(file)) return 'soak';
+  return isLongTestFile(file) ? 'long' : 'everyday';
 }
 
-export const keyOf = (file: string, run: Suite): string => `${file} ${suiteOf(file, run)}`;
+export const getResultKey = (file: string, run: Suite): string => `${file} ${getSuite(file, run)}`;
 
 /** Returns why a result is no evidence for a release of this version, or undefined if it is. */
-export function findObjection(result: Result | undefined, version: string): string | undefined {
+export function findReleaseBlocker(result: RecordedResult | undefined, version: string): string | undefined {
   if (result === undefined) return 'no result';
   if (result.version !== version) return `last ran at version ${result.version}`;
   if (result.outcome === 'skipped') return 'skipped some tests';
@@ -45,7 +45,7 @@ export function findObjection(result: Result | undefined, version: string): stri
   return result.uncommitted === undefined ? undefined : 'ran with uncommitted changes';
 }
 
-export async function readResults(root: string): Promise<Results> {
+export async function readResults(root: string): Promise<RecordedResults> {
   const text = await readFile(path.join(root, RESULTS_FILE), 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return '';
     throw error;
@@ -54,17 +54,17 @@ export async function readResults(root: string): Promise<Results> {
 }
 
 /** @throws Error that names a damaged line */
-export function parseResults(text: string): Results {
+export function parseResults(text: string): RecordedResults {
   const results = text
     .split('\n')
     .flatMap((line, index) => (line === '' ? [] : [parseLine(line, index + 1)]));
   results.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
-  return new Map(results.map((result) => [keyOf(result.file, result.suite), result]));
+  return new Map(results.map((result) => [getResultKey(result.file, result.suite), result]));
 }
 
-function parseLine(line: string, lineNumber: number): Result {
+function parseLine(line: string, lineNumber: number): RecordedResult {
   try {
-    const result: Result = JSON.parse(line);
+    const result: RecordedResult = JSON.parse(line);
     const texts = [result.file, result.suite, result.outcome, result.version, result.commit];
     if (texts.every((text) => typeof text === 'string') && Date.parse(result.at) && result.seconds >= 0)
       return result;
@@ -80,10 +80,10 @@ function parseLine(line: string, lineNumber: number): Result {
  * Adds a result, and drops those of deleted test files. The file is replaced atomically, so a killed run leaves it
  * whole, and under a lock, so several runs may share a checkout.
  */
-export async function saveResult(root: string, result: Result): Promise<void> {
+export async function saveResult(root: string, result: RecordedResult): Promise<void> {
   const target = path.join(root, RESULTS_FILE);
   await withLock(`${target}.lock`, async () => {
-    const results = new Map(await readResults(root)).set(keyOf(result.file, result.suite), result);
+    const results = new Map(await readResults(root)).set(getResultKey(result.file, result.suite), result);
     const lines = [...results.values()]
       .filter(({ file }) => existsSync(path.join(root, file)))
       .map((entry) => `${JSON.stringify(entry)}\n`);

@@ -1,8 +1,8 @@
 import { addAbortListener } from 'node:events';
 import path from 'node:path';
 import { type EventData, run } from 'node:test';
-import { createCollector, isOwnFailure, type TestEvent } from './collector.ts';
-import { type Note, takeNotes } from './notes.ts';
+import { createResultCollector, isOwnFailure, type TestEvent } from './collector.ts';
+import { extractRunnerNotes, type RunnerNote } from './notes.ts';
 import type { FileResult } from './tally.ts';
 
 /**
@@ -98,7 +98,7 @@ export async function runProcess(files: readonly string[], options: ProcessOptio
 function watchProcess(entry: string, files: readonly string[], onFileEnd: () => void) {
   const fileStates = files.map((file) => ({
     file,
-    tests: createCollector(file),
+    tests: createResultCollector(file),
     output: '',
     durationMs: 0,
     processorMs: 0,
@@ -119,7 +119,7 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
     getRunningFile().processorMs += processorMs - checkpoint.processorMs;
     checkpoint = { atMs, processorMs };
   };
-  const handleNote = (note: Note) => {
+  const handleNote = (note: RunnerNote) => {
     pid ??= note.pid;
     // A test may start a child with the same preload.
     if (note.pid !== pid) return;
@@ -147,7 +147,7 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
       switch (event.type) {
         case 'test:stdout':
         case 'test:stderr': {
-          const { notes, text } = takeNotes(event.data.message);
+          const { notes, text } = extractRunnerNotes(event.data.message);
           (event.type === 'test:stdout' ? reportingFile : getRunningFile()).output += text;
           for (const note of notes) handleNote(note);
           break;

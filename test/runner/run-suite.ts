@@ -3,25 +3,25 @@ import { randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Report } from '@colonnade/embedded/servers';
+import type { ReportProgress } from '@colonnade/embedded/servers';
 import { seed as usualSeed } from '../support/seed.ts';
-import { watchMachine } from './machine.ts';
-import { type RunOptions, readRunOptions, type Suite, usage } from './options.ts';
+import { trackCpuUsage } from './machine.ts';
+import { parseRunOptions, type RunOptions, type Suite, usage } from './options.ts';
 import { startFilesInOwnSessions } from './own-sessions.ts';
 import { planRun } from './plan.ts';
-import { printFile, printMachineUse, printSlowest, printSummary } from './print.ts';
+import { printCpuUsage, printFileResult, printSlowest, printSummary } from './print.ts';
 import { startRecording } from './record.ts';
-import { suiteOf } from './results.ts';
+import { getSuite } from './results.ts';
 import { runFiles } from './run-files.ts';
-import { type Forecast, runConcurrently } from './schedule.ts';
-import { addResult, emptyTally, failedCount, passedCount } from './tally.ts';
+import { runConcurrently, type WorkloadForecast } from './schedule.ts';
+import { addResult, countFailed, countPassed, createTally } from './tally.ts';
 
 /** Provides what the test files need. */
-export type Servers = {
+export type SuiteSetup = {
   /** Called once, before the first file. */
-  prepare(files: readonly string[], report: Report): Promise<Forecast['waitsForBuild']>;
+  prepare(files: readonly string[], report: ReportProgress): Promise<WorkloadForecast['waitsForBuild']>;
   /** Starts the servers that a batch of files shares. */
-  share(files: readonly string[], report: Report): Promise<AsyncDisposable | undefined>;
+  share(files: readonly string[], report: ReportProgress): Promise<AsyncDisposable | undefined>;
 };
 
 /** The exit code of a run in which nothing failed, but the budget left files out. */
@@ -33,18 +33,18 @@ const FILE_TIMEOUT_MINUTES: Record<Suite, number> = { everyday: 5, long: 40, soa
 
 const requireAll = process.env.COLONNADE_REQUIRE_ALL === '1';
 const explicitSeed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
-const report: Report = (text) => console.error(`colonnade: ${text}`);
-const tally = emptyTally();
+const report: ReportProgress = (text) => console.error(`colonnade: ${text}`);
+const tally = createTally();
 const stopping = new AbortController();
 let crashed = 0;
 let hasNothingToDo = false;
 
 /** Runs the tests that the command line asks for, and sets the exit code. */
-export async function runSuite(root: string, setup: Servers): Promise<void> {
+export async function runSuite(root: string, setup: SuiteSetup): Promise<void> {
   if (process.argv.includes('--help')) return void process.stdout.write(usage);
   printCountOnExit();
   const start = Date.now();
-  const readCpuUsage = watchMachine();
+  const readCpuUsage = trackCpuUsage();
   const { options, seed, batches, group, alreadyPassed, failingSeedOf, secondsOf, simulatesHosts } =
     await readCommandLine(root).catch((error: Error) => {
       console.error(error.message);
@@ -76,13 +76,13 @@ export async function runSuite(root: string, setup: Servers): Promise<void> {
     const failingSeed = explicitSeed === undefined ? failingSeedOf(file) : undefined;
     if (failingSeed !== undefined)
       console.log(`seed ${failingSeed} for ${file}, which has not passed with it yet`);
-    const fileTimeoutMs = FILE_TIMEOUT_MINUTES[suiteOf(file, options.suite)] * 60_000;
+    const fileTimeoutMs = FILE_TIMEOUT_MINUTES[getSuite(file, options.suite)] * 60_000;
     const results = await runFiles(members, { root, stop, fileLimitMs: fileTimeoutMs, seed: failingSeed });
     for (const result of results) {
       // An interrupted process may have had a failure still to report, so its files keep their earlier results.
       if (!stop.aborted) await record?.(result, failingSeed ?? seed);
       addResult(tally, result);
-      printFile(result, `${tally.results.length}/${files.length}`, requireAll);
+      printFileResult(result, `${tally.results.length}/${files.length}`, requireAll);
     }
     if (results.length < members.length) console.log(`interrupted: ${members[results.length]}`);
   };
@@ -98,7 +98,7 @@ export async function runSuite(root: string, setup: Servers): Promise<void> {
     });
   }
   printSlowest(tally);
-  printMachineUse(readCpuUsage(), testsStart - start);
+  printCpuUsage(readCpuUsage(), testsStart - start);
   printSummary(tally, requireAll, Date.now() - testsStart);
   if (startedCount === files.length) return;
   const resumeHint = record ? ` To continue, use ${options.missing ? '--missing' : '--resume'}.` : '';
@@ -111,10 +111,10 @@ export async function runSuite(root: string, setup: Servers): Promise<void> {
 /** Prints the final count however the process exits. A run that finds no tests counts as a failure. */
 function printCountOnExit(): void {
   process.on('exit', () => {
-    const failed = crashed + failedCount(tally, requireAll);
-    const emptyRunFailures = passedCount(tally) + failed === 0 && !hasNothingToDo ? 1 : 0;
+    const failed = crashed + countFailed(tally, requireAll);
+    const emptyRunFailures = countPassed(tally) + failed === 0 && !hasNothingToDo ? 1 : 0;
     if (failed + emptyRunFailures > 0) process.exitCode = 1;
-    writeSync(1, `${passedCount(tally)} passed, ${failed + emptyRunFailures} failed\n`);
+    writeSync(1, `${countPassed(tally)} passed, ${failed + emptyRunFailures} failed\n`);
   });
   process.on('uncaughtException', (error) => {
     console.error(error);
@@ -136,7 +136,7 @@ function printCountOnExit(): void {
 
 /** @throws Error for an invalid option, path or seed */
 async function readCommandLine(root: string) {
-  const options = readRunOptions(process.argv.slice(2));
+  const options = parseRunOptions(process.argv.slice(2));
   return { options, seed: chooseSeed(options), ...(await planRun(root, options)) };
 }
 

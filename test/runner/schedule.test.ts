@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { type Forecast, runConcurrently } from './schedule.ts';
+import { runConcurrently, type WorkloadForecast } from './schedule.ts';
 
 const FILES = Array.from({ length: 10 * availableParallelism() }, (_, i) => `${i}.test.ts`);
-const UNIFORM_FORECAST: Forecast = {
+const UNIFORM_FORECAST: WorkloadForecast = {
   secondsOf: () => 1,
   simulatesHosts: () => false,
   waitsForBuild: () => false,
 };
 
-async function recordStartOrder(forecast: Partial<Forecast>): Promise<string[]> {
+async function recordStartOrder(forecast: Partial<WorkloadForecast>): Promise<string[]> {
   const started: string[] = [];
   const run = async (file: string) => {
     started.push(file);

@@ -2,7 +2,7 @@
 // it.
 import { availableParallelism } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { watchMachine } from './machine.ts';
+import { trackCpuUsage } from './machine.ts';
 
 const SAMPLE_MS = 500;
 /** Start another file when the running ones leave at least this fraction of a core idle. */
@@ -14,7 +14,7 @@ const MAX_FILES_PER_CORE = 3;
 const HEAVY_SECONDS = 120;
 
 /** `File` may also be a group of files that share a process. */
-export type Forecast<File = string> = {
+export type WorkloadForecast<File = string> = {
   secondsOf: (file: File) => number;
   simulatesHosts: (file: File) => boolean;
   waitsForBuild: (file: File) => boolean;
@@ -29,10 +29,10 @@ export async function runConcurrently<File>(
   files: readonly File[],
   run: (file: File) => Promise<void>,
   stop: AbortSignal,
-  { secondsOf, simulatesHosts, waitsForBuild }: Forecast<File>,
+  { secondsOf, simulatesHosts, waitsForBuild }: WorkloadForecast<File>,
 ): Promise<void> {
   const cores = Math.max(2, availableParallelism());
-  const queue = longestFirst(files, secondsOf);
+  const queue = sortLongestFirst(files, secondsOf);
   const running = new Map<File, Promise<void>>();
   const estimateCores = (file: File) => (simulatesHosts(file) ? 2 : Number(secondsOf(file) >= HEAVY_SECONDS));
   // Simulated hosts have no CPU time to spare for a compiler.
@@ -63,9 +63,9 @@ export async function runConcurrently<File>(
   await Promise.all(running.values());
 }
 
-export function longestFirst<File>(
+export function sortLongestFirst<File>(
   files: readonly File[],
-  estimateSeconds: Forecast<File>['secondsOf'],
+  estimateSeconds: WorkloadForecast<File>['secondsOf'],
 ): File[] {
   return files.toSorted((a, b) => estimateSeconds(b) - estimateSeconds(a));
 }
@@ -75,7 +75,7 @@ export function longestFirst<File>(
  * @returns the average number of idle cores
  */
 async function countIdleCores(): Promise<number> {
-  const [readCpuUsage, startedMs] = [watchMachine(), performance.now()];
+  const [readCpuUsage, startedMs] = [trackCpuUsage(), performance.now()];
   await delay(SAMPLE_MS);
   return readCpuUsage().idleMs / (performance.now() - startedMs);
 }

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { tempDir } from '../support/temp.ts';
 import { SOAK_SWITCH } from './fixture-tree.ts';
-import { readRunOptions } from './options.ts';
+import { parseRunOptions } from './options.ts';
 import { selectFiles } from './select-files.ts';
 
 describe('selectFiles', () => {
@@ -27,7 +27,7 @@ describe('selectFiles', () => {
     }
   });
   after(() => dir[Symbol.asyncDispose]());
-  const select = (...args: string[]) => selectFiles(dir.path, readRunOptions(args));
+  const select = (...args: string[]) => selectFiles(dir.path, parseRunOptions(args));
 
   it('selects the everyday tests or the long ones, and each file once', async () => {
     assert.deepEqual(await select(), ['services/a/b.test.ts', 'test/quick.test.ts']);

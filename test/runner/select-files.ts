@@ -1,17 +1,17 @@
 import { glob, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { type Modules, readModules } from './modules.ts';
+import { createModuleGraph, type ModuleGraph } from './modules.ts';
 import type { RunOptions } from './options.ts';
 
 export const TEST_FOLDERS = ['infra', 'packages', 'scripts', 'services', 'test'];
 
 /** Long tests take minutes, or need a cluster, outages, upgrades or a browser. */
-export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
+export const isLongTestFile = (file: string): boolean => file.endsWith('.long.test.ts');
 
 /** Soak tests are too slow to run on every change: they try many faults, every version or real waiting times. */
-export const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
+export const isSoakTestFile = (file: string): boolean => file.endsWith('.soak.test.ts');
 
-/** `soakTest`, `isSoakTest`, `generatedCases` and `fc` all come down to these two variables. */
+/** `soakTest`, `isSoakTest`, `getCaseCount` and `fc` all come down to these two variables. */
 const READS_SOAK_SETTING = /\benv\.COLONNADE_TEST_(?:SOAK|SEED)\b/u;
 
 /** The soak run has a newer MongoDB, but that alone is no reason to repeat a file. */
@@ -19,14 +19,14 @@ const isServerChoice = (importer: string, file: string) =>
   importer === 'test/support/replica-set.ts' && file === 'test/support/generated-cases.ts';
 
 /** Whether a file has variations, generated cases or a seed, either itself or in anything that it imports. */
-function doesMoreInSoak(modules: Modules, file: string): boolean {
+function doesMoreInSoak(modules: ModuleGraph, file: string): boolean {
   return modules
     .loadedBy([file], isServerChoice)
     .some((loadedFile) => READS_SOAK_SETTING.test(modules.textOf(loadedFile)));
 }
 
 /** Whether a soak file of the same name imports this one, and so already runs it in full. */
-function hasSoakWrapper(modules: Modules, file: string): boolean {
+function hasSoakWrapper(modules: ModuleGraph, file: string): boolean {
   return modules.loadedBy([file.replace(/(?:\.long)?\.test\.ts$/u, '.soak.test.ts')]).includes(file);
 }
 
@@ -48,12 +48,14 @@ export async function selectFiles(
     for (const file of folderFiles.sort()) allFiles.add(file);
   }
   const isNamed = (file: string) => paths.some((name) => path.resolve(root, name) === path.join(root, file));
-  const modules = readModules(root);
+  const modules = createModuleGraph(root);
   const suiteFilters = {
-    everyday: (file: string) => (isSoak(file) ? isNamed(file) : !isLong(file) || paths.length > 0),
-    long: isLong,
+    everyday: (file: string) =>
+      isSoakTestFile(file) ? isNamed(file) : !isLongTestFile(file) || paths.length > 0,
+    long: isLongTestFile,
     soak: (file: string) =>
-      isSoak(file) || (doesMoreInSoak(modules, file) && (isNamed(file) || !hasSoakWrapper(modules, file))),
+      isSoakTestFile(file) ||
+      (doesMoreInSoak(modules, file) && (isNamed(file) || !hasSoakWrapper(modules, file))),
   };
   const candidates = [...allFiles].filter(suiteFilters[suite]);
   if (paths.length === 0) return candidates;

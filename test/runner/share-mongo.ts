@@ -1,18 +1,18 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import process from 'node:process';
-import type { Report } from '@colonnade/embedded/servers';
+import type { ReportProgress } from '@colonnade/embedded/servers';
 import { startReplicaSet } from '../support/replica-set.ts';
-import { isSoak } from './select-files.ts';
+import { isSoakTestFile } from './select-files.ts';
 
 /**
  * Starts one replica set for all test files that share a MongoDB, if there are any, and sets MONGODB_URL. If MongoDB is
  * unavailable, this reports it and the tests skip themselves.
  */
-export async function shareMongo(
+export async function startSharedMongo(
   root: string,
   files: readonly string[],
-  report: Report,
+  report: ReportProgress,
 ): Promise<AsyncDisposable | undefined> {
   if (process.env.MONGODB_URL) return undefined;
   const texts = await Promise.all(files.map((file) => readFile(path.join(root, file), 'utf8')));
@@ -20,7 +20,7 @@ export async function shareMongo(
   try {
     // Three members would triple every write, so only the soak run uses three, with the slower build.
     const replicaSet = await startReplicaSet(
-      process.env.COLONNADE_TEST_SOAK === '1' || files.some(isSoak)
+      process.env.COLONNADE_TEST_SOAK === '1' || files.some(isSoakTestFile)
         ? { members: 3, build: 'mongodb8' }
         : { members: 1 },
     );

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { describe, mock, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { writeNote } from './notes.ts';
+import { writeRunnerNote } from './notes.ts';
 
 // node:test stops reporting once the event loop has been empty, as it is while a test waits for an unreferenced timer.
 const keepAlive = setInterval(() => {}, 60_000);
@@ -17,6 +17,6 @@ for (const [index, file] of process.argv.slice(2).entries()) {
   mock.reset();
   // Let the file's events reach the runner before the next file can end the process.
   await setImmediate();
-  writeNote(index + 1);
+  writeRunnerNote(index + 1);
 }
 clearInterval(keepAlive);

@@ -1,13 +1,13 @@
-export type Failure = { name: string; error: unknown };
+export type TestFailure = { name: string; error: unknown };
 
-export type Skip = { name: string; reason: string };
+export type SkippedTest = { name: string; reason: string };
 
 export type FileResult = {
   file: string;
   passed: number;
-  failures: readonly Failure[];
+  failures: readonly TestFailure[];
   /** Skipped tests, including those marked as todo. */
-  skips: readonly Skip[];
+  skips: readonly SkippedTest[];
   /** The file's combined stdout and stderr. */
   output: string;
   durationMs: number;
@@ -17,7 +17,7 @@ export type FileResult = {
 
 export type Tally = { results: FileResult[] };
 
-export function emptyTally(): Tally {
+export function createTally(): Tally {
   return { results: [] };
 }
 
@@ -25,12 +25,12 @@ export function addResult(tally: Tally, result: FileResult): void {
   tally.results.push(result);
 }
 
-export function passedCount(tally: Tally): number {
+export function countPassed(tally: Tally): number {
   return tally.results.reduce((sum, { passed }) => sum + passed, 0);
 }
 
 /** With `requireAll`, a skipped test counts as a failure. */
-export function failedCount(tally: Tally, requireAll: boolean): number {
+export function countFailed(tally: Tally, requireAll: boolean): number {
   const count = ({ failures, skips }: FileResult) => failures.length + (requireAll ? skips.length : 0);
   return tally.results.reduce((sum, result) => sum + count(result), 0);
 }

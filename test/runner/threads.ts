@@ -19,7 +19,7 @@ const idleHosts: Worker[] = [];
  * Starts worker threads from their bundles, and gives the writer thread of a closed store to the next one. Stores that
  * are open at the same time never share a thread, and a test that listens for new threads gets real ones.
  */
-export function startThreadsCheaply(bundles: string, libraries: string): void {
+export function enableWorkerReuse(bundles: string, libraries: string): void {
   threads.Worker = new Proxy(RealWorker, {
     construct(_, [file, options]: [string | URL, WorkerOptions?]) {
       const [name] = Object.entries(WORKERS).find(([, source]) => String(file).endsWith(source)) ?? [];

@@ -2,24 +2,32 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { admitMaster, registerOrRenew } from '@colonnade/embedded';
-import { orderedText, type Value } from '@colonnade/value';
+import { createMasterRedisUser, registerOrRenewMaster } from '@colonnade/embedded';
+import { stringifyOrdered, type Value } from '@colonnade/value';
 import { type Db, ObjectId } from 'mongodb';
-import { privateFile } from '../../packages/cli/test/support.ts';
+import { writePrivateFile } from '../../packages/cli/test/support.ts';
 import { skipWithoutMongo } from '../support/mongo.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { type Channel, startChannel } from './channel.ts';
+import { type SaltBoxChannel, startSaltBoxChannel } from './channel.ts';
 import { testChannel } from './channel-suite.ts';
-import { AUTHOR, IDS, MASTERS, MERGED, MERGED_AUTO, SALT_BOX_KEY, SECRET_MARK } from './database.ts';
+import {
+  AUTHOR,
+  EXPECTED_AUTO_MERGES,
+  EXPECTED_MERGES,
+  MASTERS,
+  SALT_BOX_IDS,
+  SALT_BOX_KEY,
+  SECRET_MARK,
+} from './database.ts';
 import { type SaltBoxWorld, startSaltBoxWorld } from './world.ts';
 
 // The runner shares a MongoDB only with files that mention mongoForTests(), which this file calls through its world.
 describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   let world: SaltBoxWorld;
-  let channel: Channel;
+  let channel: SaltBoxChannel;
   const resources = new AsyncDisposableStack();
   before(async () => {
-    channel = resources.use(await startChannel());
+    channel = resources.use(await startSaltBoxChannel());
     world = resources.use(await startSaltBoxWorld({ mergers: 2, env: channel.env }));
   });
   after(() => resources.disposeAsync());
@@ -40,7 +48,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     value,
     is_secret: false,
     tgt_type: 'root',
-    tgt_id: new ObjectId(IDS.root),
+    tgt_id: new ObjectId(SALT_BOX_IDS.root),
     pillarenv: 'base',
     created_by: { sub: AUTHOR },
     created: new Date(0),
@@ -81,10 +89,10 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.equal(await readClock(), adopted);
 
     for (const master of MASTERS) {
-      const credentials = await registerOrRenew(colonnade.api, master, []);
-      await admitMaster(colonnade.stack.redis, credentials);
+      const credentials = await registerOrRenewMaster(colonnade.api, master, []);
+      await createMasterRedisUser(colonnade.stack.redis, credentials);
       const bridge = colonnade.bridge(credentials);
-      for (const { minionId, pillarenv, pillar } of [...MERGED, ...MERGED_AUTO].filter(
+      for (const { minionId, pillarenv, pillar } of [...EXPECTED_MERGES, ...EXPECTED_AUTO_MERGES].filter(
         (candidate) => candidate.master === master,
       )) {
         // A merger that has just started may be too slow to fetch its keys.
@@ -92,11 +100,11 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
           const attempt = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
           return attempt.ok || !attempt.error.code.endsWith('unavailable') ? attempt : undefined;
         });
-        assert.equal(reply.ok ? orderedText(reply.pillar) : reply.error.code, pillar, pillarenv);
+        assert.equal(reply.ok ? stringifyOrdered(reply.pillar) : reply.error.code, pillar, pillarenv);
       }
     }
-    const web = await runJson('collection', 'get', IDS.web);
-    assert.deepEqual([web.name, web.parent_id, web.owner], ['Web servers', IDS.eu, AUTHOR]);
+    const web = await runJson('collection', 'get', SALT_BOX_IDS.web);
+    assert.deepEqual([web.name, web.parent_id, web.owner], ['Web servers', SALT_BOX_IDS.eu, AUTHOR]);
     const duplicate: Value = { tgt_type: 'root', name: 'motd', value: 1n };
     assert.equal((await colonnade.api.send('POST', '/pillars', duplicate)).status, 409);
     assert.equal((await runJson('pillar', 'get', 'token', '--root')).is_secret, true);
@@ -182,8 +190,12 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
 
   test('a wrong or missing key adopts nothing, even with --leave-out', async () => {
     const { from } = world.saltBox;
-    const wrongKeyFile = await privateFile(world.cli.dir, 'wrong.key', Buffer.alloc(32).toString('base64'));
-    const shortKeyFile = await privateFile(world.cli.dir, 'short.key', SECRET_MARK);
+    const wrongKeyFile = await writePrivateFile(
+      world.cli.dir,
+      'wrong.key',
+      Buffer.alloc(32).toString('base64'),
+    );
+    const shortKeyFile = await writePrivateFile(world.cli.dir, 'short.key', SECRET_MARK);
     assert.match(
       await adopt(2, ...from, '--key-file', wrongKeyFile, '-y', '--leave-out'),
       /5 secrets, and none/u,
@@ -194,7 +206,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
 
   test('records that the token may not write are not silently left out', async () => {
     const { token } = await runJson('token', 'create', 'eve', '--role', 'editor');
-    const env = { COLONNADE_TOKEN_FILE: await privateFile(world.cli.dir, 'editor', token) };
+    const env = { COLONNADE_TOKEN_FILE: await writePrivateFile(world.cli.dir, 'editor', token) };
     const { db, from } = await createDatabase(rootPillar('of eve', 1));
     await db.collection('master').insertOne({ master_id: 'm9', status: 'accepted' });
     const { code, stderr } = await world.cli.pipe(['adopt', ...from, '-y', '--leave-out'], { env });

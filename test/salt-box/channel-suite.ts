@@ -7,19 +7,25 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ServiceProcess } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { createRedis } from '../../services/pillar-merger/src/bridge/redis.ts';
-import { watchHealth } from '../support/health.ts';
+import { createHealthClient } from '../support/health.ts';
 import { soakTest } from '../support/soak-test.ts';
 import type { TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { type Answer, type Channel, connectAdmin, overhear, type PillarQuery } from './channel.ts';
-import { IDS, MASTERS, MERGED, MERGED_AUTO, SECRET_MARK } from './database.ts';
+import {
+  type ChannelReply,
+  connectAdmin,
+  type PillarQuery,
+  type SaltBoxChannel,
+  spyOnChannel,
+} from './channel.ts';
+import { EXPECTED_AUTO_MERGES, EXPECTED_MERGES, MASTERS, SALT_BOX_IDS, SECRET_MARK } from './database.ts';
 
-const REQUESTS = MERGED.map(({ master, minionId, pillarenv }) => ({
+const REQUESTS = EXPECTED_MERGES.map(({ master, minionId, pillarenv }) => ({
   master,
   minion_id: minionId,
   pillarenv,
 }));
-const REPLIES = MERGED.map(({ master, pillar }) => ({ master, pillars: pillar, error: null }));
+const REPLIES = EXPECTED_MERGES.map(({ master, pillar }) => ({ master, pillars: pillar, error: null }));
 /** This minion's pillar has secrets, so its merge waits for crypto-kms. */
 const WEB_1: PillarQuery = { master: 'm1', minion_id: 'web-1', pillarenv: 'base' };
 const [WEB_1_REPLY] = REPLIES;
@@ -29,7 +35,7 @@ const MESSAGES_METRIC = 'merger_salt_box_messages_total';
 /** The errors of a merger that ran out of time. */
 const TOO_SLOW = /^(?:unavailable|kms_unavailable|expired|overloaded): /u;
 
-const isInTime = (reply: Answer | null | undefined): reply is Answer =>
+const isInTime = (reply: ChannelReply | null | undefined): reply is ChannelReply =>
   Boolean(reply) && !TOO_SLOW.test(reply?.error ?? '');
 
 /**
@@ -68,10 +74,10 @@ async function fetchReadiness({ url }: ServiceProcess) {
  * Tests Salt.Box's master module against a stack that has adopted the test database. Its two mergers must run with
  * `channel.env`.
  */
-export function testChannel(getContext: () => { world: TestStack; channel: Channel }): void {
+export function testChannel(getContext: () => { world: TestStack; channel: SaltBoxChannel }): void {
   describe("Salt.Box's channel", () => {
     let world: TestStack;
-    let channel: Channel;
+    let channel: SaltBoxChannel;
     let mergers: readonly ServiceProcess[];
 
     const createToken = async (master: string) => {
@@ -89,7 +95,7 @@ export function testChannel(getContext: () => { world: TestStack; channel: Chann
      */
     const sendAndSettle = async <T>(messages: number, send: (replyChannels: string[]) => Promise<T>) => {
       await waitUntilSubscribed();
-      using spy = await overhear(channel);
+      using spy = await spyOnChannel(channel);
       const previousCounts = new Map<ServiceProcess, number>();
       for (const merger of mergers) previousCounts.set(merger, await sumCounter([merger], MESSAGES_METRIC));
       const result = await send(spy.requests);
@@ -109,7 +115,7 @@ export function testChannel(getContext: () => { world: TestStack; channel: Chann
     /** Sends the requests concurrently. A request whose reply is late or missing is retried on its own. */
     const ask = async (...requests: readonly PillarQuery[]) => {
       const firstReplies = await askOnce(...requests);
-      const replies: Answer[] = [];
+      const replies: ChannelReply[] = [];
       for (const [index, request] of requests.entries()) {
         const askAgain = async () => (await askOnce(request)).find(isInTime);
         const reply = firstReplies[index];
@@ -161,8 +167,8 @@ export function testChannel(getContext: () => { world: TestStack; channel: Chann
 
     test('spaces around commas are ignored, and the default is base', async () => {
       const [plain, blank, absent] = await ask(
-        { ...WEB_1, pillarenv: `base,task:${IDS.running}` },
-        { ...WEB_1, pillarenv: `base, task:${IDS.running}` },
+        { ...WEB_1, pillarenv: `base,task:${SALT_BOX_IDS.running}` },
+        { ...WEB_1, pillarenv: `base, task:${SALT_BOX_IDS.running}` },
         { master: 'm1', minion_id: 'web-1' },
       );
       assert.match(plain?.pillars ?? '', /deploy_key/u);
@@ -179,7 +185,7 @@ export function testChannel(getContext: () => { world: TestStack; channel: Chann
         const [merged] = await askOnce(stranger);
         if (!isInTime(merged)) return false;
         assert.match(merged.pillars, /"motd":"hello"/u);
-        const [refused] = await askOnce({ ...stranger, pillarenv: `task:${IDS.running}` });
+        const [refused] = await askOnce({ ...stranger, pillarenv: `task:${SALT_BOX_IDS.running}` });
         if (!isInTime(refused)) return false;
         assert.match(refused.error ?? '', /^forbidden: /u);
         assert.equal((await world.api.send('GET', `/masters/m2/minions/${stranger.minion_id}`)).status, 404);
@@ -202,7 +208,7 @@ export function testChannel(getContext: () => { world: TestStack; channel: Chann
           async () =>
             (await askOnce({ ...WEB_1, pillarenv: 'auto' })).find((reply) => reply?.error === null) ?? false,
         );
-        assert.equal(accepted.pillars, MERGED_AUTO[0]?.pillar);
+        assert.equal(accepted.pillars, EXPECTED_AUTO_MERGES[0]?.pillar);
       } finally {
         await setMaster('m1', { serve: 'live', on_unknown_minion: 'refuse' });
       }
@@ -308,7 +314,10 @@ export function testChannel(getContext: () => { world: TestStack; channel: Chann
     soakTest(
       'health reports another subscriber, and mergers that may not count subscribers still answer',
       async () => {
-        const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
+        const health = createHealthClient(
+          world.stack.api.url.replace(/\/$/u, ''),
+          world.stack.secrets.adminToken,
+        );
         const isQuiet = async () => !/still be answering|cannot answer Salt/u.test(await health.lines());
         const waitUntilQuiet = () => waitFor('a healthy channel', isQuiet, { limitMs: 60_000, everyMs: 500 });
         await waitUntilSubscribed();
@@ -343,7 +352,10 @@ export function testChannel(getContext: () => { world: TestStack; channel: Chann
         await channel.admin.call('ACL', 'SETUSER', 'colonnade', 'clearselectors');
         await channel.admin.call('CLIENT', 'KILL', 'USER', 'colonnade');
         await waitForFailure(/NOPERM/u);
-        const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
+        const health = createHealthClient(
+          world.stack.api.url.replace(/\/$/u, ''),
+          world.stack.secrets.adminToken,
+        );
         await health.untilNamed('service', /cannot answer Salt\.Box's masters.*NOPERM/u);
         await channel.redis.kill('SIGKILL');
         await waitForFailure(/ECONNREFUSED/u);

@@ -6,16 +6,16 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { RedisServer } from '@colonnade/embedded/servers';
 import { Redis } from 'ioredis';
-import { makeAuthority } from '../support/certificates.ts';
-import { freePort } from '../support/free-port.ts';
-import { redisForTests } from '../support/servers.ts';
+import { createTestAuthority } from '../support/certificates.ts';
+import { findFreePort } from '../support/free-port.ts';
+import { startTestRedis } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
-import { saltBoxPython } from './database.ts';
+import { ensureSaltBoxPython } from './database.ts';
 
 export type PillarQuery = { master: string; minion_id: string; pillarenv?: string };
 /** `pillars` is the data that Python received, as JSON. */
-export type Answer = { master: string; pillars: string; error: string | null };
-export type Channel = Awaited<ReturnType<typeof startChannel>>;
+export type ChannelReply = { master: string; pillars: string; error: string | null };
+export type SaltBoxChannel = Awaited<ReturnType<typeof startSaltBoxChannel>>;
 
 const PASSWORD = 'of-the-mergers';
 
@@ -23,14 +23,14 @@ const PASSWORD = 'of-the-mergers';
  * Starts Redis the way Salt.Box does: its certificate doesn't name the address that the mergers use, and its users come
  * from included files. The mergers' user is the one in the manual. `env` enables the mergers' listener.
  */
-export async function startChannel() {
+export async function startSaltBoxChannel() {
   await using startup = new AsyncDisposableStack();
   const dir = startup.use(await tempDir('salt-box-channel')).path;
   const tokensDir = path.join(dir, 'tokens');
   await mkdir(tokensDir);
-  const authority = await makeAuthority(dir, 'salt-box');
+  const authority = await createTestAuthority(dir, 'salt-box');
   const { certFile, keyFile } = await authority.issue('redis', ['DNS:redis-salt']);
-  const port = await freePort();
+  const port = await findFreePort();
   const adminPassword = 'of-salt-box';
   await writeFile(path.join(dir, '20-colonnade.conf'), `${await readDocumentedUser()}\n`);
   const config = [
@@ -43,7 +43,7 @@ export async function startChannel() {
     `tls-key-file ${keyFile}`,
     'tls-auth-clients no',
   ];
-  const redis = startup.use(await redisForTests({ adminPassword, extraConfig: config.join('\n') }));
+  const redis = startup.use(await startTestRedis({ adminPassword, extraConfig: config.join('\n') }));
   const admin = startup.adopt(connectAdmin(redis), (client) => client.disconnect());
   let master = startup.use(await startMaster(redis));
   const resources = startup.move();
@@ -93,13 +93,13 @@ export function connectAdmin({
  */
 async function startMaster({ host, port, adminUser, adminPassword }: RedisServer) {
   const script = path.join(import.meta.dirname, 'ask.py');
-  const child = spawn(await saltBoxPython(), ['-W', 'ignore::DeprecationWarning', script], {
+  const child = spawn(await ensureSaltBoxPython(), ['-W', 'ignore::DeprecationWarning', script], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const closed = once(child, 'close');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   child.stdin.on('error', () => {}).write(`redis://${adminUser}:${adminPassword}@${host}:${port}\n`);
-  const ask = async (...requests: readonly PillarQuery[]): Promise<(Answer | null)[]> => {
+  const ask = async (...requests: readonly PillarQuery[]): Promise<(ChannelReply | null)[]> => {
     child.stdin.write(`${JSON.stringify(requests)}\n`);
     const { value } = await lines.next();
     return JSON.parse(value ?? assert.fail('the FastStream client has ended'));
@@ -116,7 +116,7 @@ async function startMaster({ host, port, adminUser, adminPassword }: RedisServer
 }
 
 /** Records everything that is published from now on. */
-export async function overhear({ redis }: Channel) {
+export async function spyOnChannel({ redis }: SaltBoxChannel) {
   const spy = connectAdmin(redis);
   const counts = new Map<string, number>();
   const requests: string[] = [];

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { entriesOf, isMapping, parseValue, type Value } from '@colonnade/value';
+import { isMapping, orderedEntries, parseValue, type Value } from '@colonnade/value';
 import { type Db, Double, Int32, Long, ObjectId } from 'mongodb';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 
@@ -14,7 +14,7 @@ export const SECRET_MARK = 's3cret';
 
 const toHexId = (number: number) => `69d4${number.toString(16).padStart(20, '0')}`;
 /** The `_id` of each document that another document refers to. */
-export const IDS = {
+export const SALT_BOX_IDS = {
   root: toHexId(1),
   eu: toHexId(2),
   web: toHexId(3),
@@ -63,23 +63,23 @@ function buildMergeCase(
 }
 
 /**
- * The responses that Salt.Box's merge rules produce. `pillar` is JSON as `orderedText` writes it, with sorted names.
+ * The responses that Salt.Box's merge rules produce. `pillar` is JSON as `stringifyOrdered` writes it, with sorted names.
  */
-export const MERGED = [
+export const EXPECTED_MERGES = [
   buildMergeCase('m1', 'web-1', 'base', ROOT, WEB_1),
   buildMergeCase('m1', 'web-2', 'base', ROOT),
   buildMergeCase('m1', 'db-1', 'base', ROOT, DB_1),
   buildMergeCase('m2', 'web-1', 'base', ROOT),
-  buildMergeCase('m1', 'web-1', `base,${collectionEnv(IDS.web)}`, ROOT, EU, WEB, WEB_1),
-  buildMergeCase('m1', 'web-2', `${collectionEnv(IDS.web)},base`, EU, WEB, ROOT),
-  buildMergeCase('m1', 'db-1', `base,${collectionEnv(IDS.eu)}`, ROOT, EU, DB_1),
-  buildMergeCase('m1', 'web-1', `base,task:${IDS.running}`, ROOT, RUNNING, WEB_1),
-  buildMergeCase('m1', 'web-2', `base,task:${IDS.running}`, ROOT, RUNNING),
-  buildMergeCase('m1', 'db-1', `base,task:${IDS.waiting}`, ROOT, WAITING, DB_1),
+  buildMergeCase('m1', 'web-1', `base,${collectionEnv(SALT_BOX_IDS.web)}`, ROOT, EU, WEB, WEB_1),
+  buildMergeCase('m1', 'web-2', `${collectionEnv(SALT_BOX_IDS.web)},base`, EU, WEB, ROOT),
+  buildMergeCase('m1', 'db-1', `base,${collectionEnv(SALT_BOX_IDS.eu)}`, ROOT, EU, DB_1),
+  buildMergeCase('m1', 'web-1', `base,task:${SALT_BOX_IDS.running}`, ROOT, RUNNING, WEB_1),
+  buildMergeCase('m1', 'web-2', `base,task:${SALT_BOX_IDS.running}`, ROOT, RUNNING),
+  buildMergeCase('m1', 'db-1', `base,task:${SALT_BOX_IDS.waiting}`, ROOT, WAITING, DB_1),
 ];
 
 /** Each minion's pillar for `auto`, which exists only in Colonnade and covers all of the minion's collections. */
-export const MERGED_AUTO = [
+export const EXPECTED_AUTO_MERGES = [
   buildMergeCase('m1', 'web-1', 'auto', ROOT, EU, WEB, DEBIAN, WEB_1),
   buildMergeCase('m1', 'web-2', 'auto', ROOT, EU, WEB),
   buildMergeCase('m1', 'db-1', 'auto', ROOT, EU, DEBIAN, DB_1),
@@ -89,7 +89,7 @@ export const MERGED_AUTO = [
 const resolveSibling = (file: string) => fileURLToPath(new URL(file, import.meta.url));
 
 /** Returns a Python interpreter that has `cryptography` and FastStream. */
-export async function saltBoxPython(): Promise<string> {
+export async function ensureSaltBoxPython(): Promise<string> {
   return await ensureVenv('salt-box', await readRequirements(resolveSibling('requirements.txt')));
 }
 
@@ -99,7 +99,7 @@ const buildBaseFields = (id: string) => ({ _id: new ObjectId(id), ...buildTimest
 const user = (sub: string) => ({ sub, email: `${sub}@example.org`, email_verified: true, name: sub });
 
 /** Fills an empty database. Every document is either adoptable or left out without a prompt. */
-export async function fillSaltBox(db: Db): Promise<void> {
+export async function seedSaltBox(db: Db): Promise<void> {
   const documents = { ...buildFleet(), ...buildTasks(), pillars: await buildPillars() };
   for (const [name, rows] of Object.entries(documents)) await db.collection(name).insertMany(rows);
 }
@@ -109,24 +109,29 @@ function buildFleet() {
   const minion = (id: string, master: string, name: string, grains: object) => {
     return { ...buildBaseFields(id), minion_id: name, master, grains, last_activity: toDate(20) };
   };
-  const collection = (slug: keyof typeof IDS, title: string, parent: string | null, query: object) => {
+  const collection = (
+    slug: keyof typeof SALT_BOX_IDS,
+    title: string,
+    parent: string | null,
+    query: object,
+  ) => {
     const ownership = { parent_id: parent && new ObjectId(parent), owner_id: parent ? 'bob' : 'system' };
-    return { ...buildBaseFields(IDS[slug]), slug, title, ...ownership, query };
+    return { ...buildBaseFields(SALT_BOX_IDS[slug]), slug, title, ...ownership, query };
   };
   return {
     master: [master('m1', 'accepted'), master('m2', 'accepted'), master('m3', 'rejected')],
     minions: [
-      minion(IDS.web1, 'm1', 'web-1', { site: 'eu', os: 'Debian' }),
-      minion(IDS.web2, 'm1', 'web-2', { site: 'eu', os: 'Rocky' }),
-      minion(IDS.db1, 'm1', 'db-1', { site: 'eu', os: 'Debian' }),
-      minion(IDS.otherWeb1, 'm2', 'web-1', { site: 'us', os: 'Rocky' }),
-      minion(IDS.stray, 'm3', 'stray', { site: 'eu', os: 'Debian' }),
+      minion(SALT_BOX_IDS.web1, 'm1', 'web-1', { site: 'eu', os: 'Debian' }),
+      minion(SALT_BOX_IDS.web2, 'm1', 'web-2', { site: 'eu', os: 'Rocky' }),
+      minion(SALT_BOX_IDS.db1, 'm1', 'db-1', { site: 'eu', os: 'Debian' }),
+      minion(SALT_BOX_IDS.otherWeb1, 'm2', 'web-1', { site: 'us', os: 'Rocky' }),
+      minion(SALT_BOX_IDS.stray, 'm3', 'stray', { site: 'eu', os: 'Debian' }),
     ],
     minion_collections: [
-      collection('web', 'Web servers', IDS.eu, { minion_id: { $regex: '^WEB', $options: 'i' } }),
+      collection('web', 'Web servers', SALT_BOX_IDS.eu, { minion_id: { $regex: '^WEB', $options: 'i' } }),
       collection('root', 'Root collection', null, {}),
-      collection('eu', 'Europe', IDS.root, { 'grains.site': 'eu' }),
-      collection('debian', 'Debian', IDS.root, { $and: [{ 'grains.os': { $in: ['Debian'] } }] }),
+      collection('eu', 'Europe', SALT_BOX_IDS.root, { 'grains.site': 'eu' }),
+      collection('debian', 'Debian', SALT_BOX_IDS.root, { $and: [{ 'grains.os': { $in: ['Debian'] } }] }),
     ],
   };
 }
@@ -135,7 +140,7 @@ function buildTasks() {
   const task = (id: string, template: string | null) => ({
     ...buildBaseFields(id),
     task_template_id: template && new ObjectId(template),
-    target_collection_id: new ObjectId(IDS.root),
+    target_collection_id: new ObjectId(SALT_BOX_IDS.root),
     user: user(AUTHOR),
     fun: 'state.apply',
   });
@@ -158,17 +163,23 @@ function buildTasks() {
   };
   const template = { name: 'deploy', title: 'Deploy', fun: 'state.apply', secret_pillars: ['deploy_key'] };
   return {
-    task_templates: [{ ...buildBaseFields(IDS.deploy), ...template, json_schema: schema, ui_schema: {} }],
-    tasks: [task(IDS.running, IDS.deploy), task(IDS.waiting, null), task(IDS.finished, IDS.deploy)],
+    task_templates: [
+      { ...buildBaseFields(SALT_BOX_IDS.deploy), ...template, json_schema: schema, ui_schema: {} },
+    ],
+    tasks: [
+      task(SALT_BOX_IDS.running, SALT_BOX_IDS.deploy),
+      task(SALT_BOX_IDS.waiting, null),
+      task(SALT_BOX_IDS.finished, SALT_BOX_IDS.deploy),
+    ],
     task_statuses: [
-      ...statuses(IDS.running, 'created', 'running'),
-      ...statuses(IDS.waiting, 'created', 'wait_minions'),
-      ...statuses(IDS.finished, 'created', 'running', 'finished'),
+      ...statuses(SALT_BOX_IDS.running, 'created', 'running'),
+      ...statuses(SALT_BOX_IDS.waiting, 'created', 'wait_minions'),
+      ...statuses(SALT_BOX_IDS.finished, 'created', 'running', 'finished'),
     ],
     task_minions: [
-      ...targets(IDS.running, IDS.web1, IDS.web2),
-      ...targets(IDS.waiting, IDS.db1),
-      ...targets(IDS.finished, IDS.web1),
+      ...targets(SALT_BOX_IDS.running, SALT_BOX_IDS.web1, SALT_BOX_IDS.web2),
+      ...targets(SALT_BOX_IDS.waiting, SALT_BOX_IDS.db1),
+      ...targets(SALT_BOX_IDS.finished, SALT_BOX_IDS.web1),
     ],
   };
 }
@@ -188,26 +199,34 @@ async function buildPillars() {
       },
     }));
   const entries = [
-    ...scope('root', IDS.root, 'base', ROOT),
-    ...scope('collection', IDS.eu, collectionEnv(IDS.eu), EU),
-    ...scope('collection', IDS.web, collectionEnv(IDS.web), WEB),
-    ...scope('collection', IDS.debian, collectionEnv(IDS.debian), DEBIAN),
+    ...scope('root', SALT_BOX_IDS.root, 'base', ROOT),
+    ...scope('collection', SALT_BOX_IDS.eu, collectionEnv(SALT_BOX_IDS.eu), EU),
+    ...scope('collection', SALT_BOX_IDS.web, collectionEnv(SALT_BOX_IDS.web), WEB),
+    ...scope('collection', SALT_BOX_IDS.debian, collectionEnv(SALT_BOX_IDS.debian), DEBIAN),
     // web-1 was deleted and has registered again. Its earlier pillars still apply, unless a newer one has the same
     // name.
-    ...scope('minion', IDS.formerWeb1, 'minion_id:web-1;master:m1', { ...WEB_1, motd: '"former"' }, 1),
-    ...scope('minion', IDS.web1, 'minion_id:web-1;master:m1', { motd: WEB_1.motd }),
-    ...scope('minion', IDS.db1, 'minion_id:db-1;master:m1', DB_1),
-    ...scope('minion', IDS.deleted, 'minion_id:gone;master:m1', { motd: '"gone"' }),
-    ...scope('task', IDS.running, `task:${IDS.running}`, RUNNING),
-    ...scope('task', IDS.waiting, `task:${IDS.waiting}`, WAITING),
-    ...scope('task', IDS.finished, `task:${IDS.finished}`, { version: '"1.9"' }),
-    ...scope('task_tpl', IDS.deploy, `task_tpl:${IDS.deploy};user:${AUTHOR}`, { version: '"1.10"' }),
+    ...scope(
+      'minion',
+      SALT_BOX_IDS.formerWeb1,
+      'minion_id:web-1;master:m1',
+      { ...WEB_1, motd: '"former"' },
+      1,
+    ),
+    ...scope('minion', SALT_BOX_IDS.web1, 'minion_id:web-1;master:m1', { motd: WEB_1.motd }),
+    ...scope('minion', SALT_BOX_IDS.db1, 'minion_id:db-1;master:m1', DB_1),
+    ...scope('minion', SALT_BOX_IDS.deleted, 'minion_id:gone;master:m1', { motd: '"gone"' }),
+    ...scope('task', SALT_BOX_IDS.running, `task:${SALT_BOX_IDS.running}`, RUNNING),
+    ...scope('task', SALT_BOX_IDS.waiting, `task:${SALT_BOX_IDS.waiting}`, WAITING),
+    ...scope('task', SALT_BOX_IDS.finished, `task:${SALT_BOX_IDS.finished}`, { version: '"1.9"' }),
+    ...scope('task_tpl', SALT_BOX_IDS.deploy, `task_tpl:${SALT_BOX_IDS.deploy};user:${AUTHOR}`, {
+      version: '"1.10"',
+    }),
   ];
   const secrets = entries.filter(({ document }) => document.is_secret);
   const sealed = await encrypt(
     secrets.map(({ json, document: { tgt_type, tgt_id, pillarenv, name } }) => {
       // Some versions of Salt.Box add the prefix `pillars:`.
-      const prefix = tgt_id.equals(IDS.db1) ? 'pillars:' : '';
+      const prefix = tgt_id.equals(SALT_BOX_IDS.db1) ? 'pillars:' : '';
       return { aad: `${prefix}${tgt_type}:${tgt_id}:${pillarenv}:${name}`, json };
     }),
   );
@@ -218,7 +237,7 @@ async function buildPillars() {
 }
 
 async function encrypt(secrets: readonly { aad: string; json: string }[]): Promise<object[]> {
-  const running = promisify(execFile)(await saltBoxPython(), [resolveSibling('encrypt.py')]);
+  const running = promisify(execFile)(await ensureSaltBoxPython(), [resolveSibling('encrypt.py')]);
   running.child.stdin?.end(JSON.stringify({ key: SALT_BOX_KEY, kid: 'v1', secrets }));
   return JSON.parse((await running).stdout);
 }
@@ -229,5 +248,7 @@ function toBson(value: Value): unknown {
   if (typeof value === 'bigint')
     return BigInt.asIntN(32, value) === value ? new Int32(Number(value)) : Long.fromBigInt(value);
   if (Array.isArray(value)) return value.map(toBson);
-  return isMapping(value) ? new Map(entriesOf(value).map(([key, member]) => [key, toBson(member)])) : value;
+  return isMapping(value)
+    ? new Map(orderedEntries(value).map(([key, member]) => [key, toBson(member)]))
+    : value;
 }

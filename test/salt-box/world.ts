@@ -1,31 +1,31 @@
 import { MongoClient } from 'mongodb';
-import { bundledCli, environmentOf, privateFile } from '../../packages/cli/test/support.ts';
-import { mongoForTests, storeEnv } from '../support/mongo.ts';
-import { stackForTests } from '../support/stack.ts';
-import { fillSaltBox, SALT_BOX_KEY } from './database.ts';
+import { createBundledCli, getStackEnv, writePrivateFile } from '../../packages/cli/test/support.ts';
+import { buildStoreEnv, mongoForTests } from '../support/mongo.ts';
+import { startTestStack } from '../support/stack.ts';
+import { SALT_BOX_KEY, seedSaltBox } from './database.ts';
 
 export type SaltBoxWorld = Awaited<ReturnType<typeof startSaltBoxWorld>>;
 
 /** Starts an empty Colonnade, the CLI, and a MongoDB with the estate from `database.ts`. Nothing is adopted yet. */
-export async function startSaltBoxWorld(options: Parameters<typeof stackForTests>[0] = {}) {
+export async function startSaltBoxWorld(options: Parameters<typeof startTestStack>[0] = {}) {
   await using startup = new AsyncDisposableStack();
   const mongo = startup.use(await mongoForTests());
   const { user, password = '' } = mongo;
   const client = startup.use(new MongoClient(mongo.url, user ? { auth: { username: user, password } } : {}));
-  const colonnade = startup.use(await stackForTests(options));
-  const cli = startup.use(await bundledCli(environmentOf(colonnade)));
+  const colonnade = startup.use(await startTestStack(options));
+  const cli = startup.use(await createBundledCli(getStackEnv(colonnade)));
   const account = user
-    ? ['--user', user, '--password-file', await privateFile(cli.dir, 'password', password)]
+    ? ['--user', user, '--password-file', await writePrivateFile(cli.dir, 'password', password)]
     : [];
-  const key = ['--key-file', await privateFile(cli.dir, 'saltbox.key', `${SALT_BOX_KEY}\n`)];
+  const key = ['--key-file', await writePrivateFile(cli.dir, 'saltbox.key', `${SALT_BOX_KEY}\n`)];
   /** Returns an empty database, and the arguments that point `adopt` at it. */
   const freshDatabase = () => {
     const db = client.db(mongo.freshDatabase());
-    const url = storeEnv(mongo, db.databaseName).STORE_URL;
+    const url = buildStoreEnv(mongo, db.databaseName).STORE_URL;
     return { db, from: ['--from', url, ...account], store: ['--store', url, ...account] };
   };
   const saltBox = freshDatabase();
-  await fillSaltBox(saltBox.db);
+  await seedSaltBox(saltBox.db);
   const resources = startup.move();
   return {
     colonnade,

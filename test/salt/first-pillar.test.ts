@@ -5,7 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { compilePillar } from '../support/compile-pillar.ts';
 import { skipWithoutSalt } from '../support/python.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 
 const MODULES = path.join(import.meta.dirname, '../../infra/salt/colonnade_salt');
@@ -14,9 +14,9 @@ test('Salt compiles a merged pillar with its secret, and gets an error without c
   skip: await skipWithoutSalt(),
 }, async () => {
   await using dir = await tempDir('salt');
-  await using world = await stackForTests();
+  await using world = await startTestStack();
   const { redisUser, redisPassword, token } = await world.addMaster('m1');
-  const write = writeEstate(world.api);
+  const write = createEstateWriter(world.api);
   await write.collection('web');
   await write.minion('m1', 'web-1', ['web']);
   await write.pillar({ tgt_type: 'root' }, 'motd', 'from base');

@@ -3,39 +3,39 @@ import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { cliProgram } from '../support/bundles.ts';
-import { makeExactTexts } from '../support/exact-texts.ts';
+import { getCliPath } from '../support/bundles.ts';
+import { generateByteExactFiles } from '../support/exact-texts.ts';
 import { skipWithoutSalt } from '../support/python.ts';
 import type { SaltOptions } from '../support/salt.ts';
 import { skipWithout } from '../support/servers.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { checkOldModule, checkTwoSealedHosts } from './other-hosts.ts';
 import {
-  type BridgeDescription,
+  type BridgeConnection,
   checkApply,
   checkEnvironments,
   checkExactTexts,
   checkExplain,
-  checkExplainWithout,
+  checkExplainDuringOutage,
   checkExportPreview,
   checkForeignScope,
   checkGuard,
   checkLogs,
-  checkLook,
   checkMine,
   checkOrchestration,
-  checkPart,
-  checkPlainIsEqual,
+  checkOutage,
+  checkPlainMatchesSealed,
   checkShowPillar,
+  checkViewDoesNotRegister,
   MINION,
   OTHER_MINION,
   OTHER_SECRET,
-  type Part,
-  type Scene,
+  type SaltScenario,
   SECRET,
-  startScene,
+  type StoppablePart,
+  startSaltScenario,
 } from './scenario.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
@@ -51,19 +51,19 @@ type SaltRun = Pick<SaltOptions, 'version' | 'install'> & {
 
 /** Tests one version of real Salt against a complete Colonnade. */
 export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
-  const skip = await reasonToSkip();
+  const skip = await findSaltSkipReason();
   describe(`Salt ${salt.version} on Colonnade, installed as ${salt.install}`, {
     skip,
     timeout: 1_200_000,
   }, () => {
     let stack: TestStack;
-    let scenario: Scene;
-    let bridge: BridgeDescription;
+    let scenario: SaltScenario;
+    let bridge: BridgeConnection;
     before(async () => {
-      stack = await stackForTests();
+      stack = await startTestStack();
       bridge = await seedEstate(stack);
       const api = { url: stack.stack.api.url, token: stack.stack.secrets.adminToken };
-      scenario = await startScene(salt, bridge, api);
+      scenario = await startSaltScenario(salt, bridge, api);
     });
     after(async () => {
       await scenario?.stop();
@@ -87,12 +87,13 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
       });
       test('show_pillar returns the files and scopes merged', () => checkShowPillar(scenario));
       test('sealed and plain requests get the same pillar', () =>
-        checkPlainIsEqual(scenario, () => countPlainRequests(stack)));
-      test('viewing a pillar does not register a minion', () => checkLook(scenario, listMinions));
+        checkPlainMatchesSealed(scenario, () => countPlainRequests(stack)));
+      test('viewing a pillar does not register a minion', () =>
+        checkViewDoesNotRegister(scenario, listMinions));
       test('a state renders a secret into a file', () => checkApply(scenario));
       test('the mine finds a minion by grain and by pillar', () => checkMine(scenario));
       test('an SSH key, a PEM chain and a file with CRLF get from the CLI to the minion byte for byte', async () => {
-        const texts = await makeExactTexts();
+        const texts = await generateByteExactFiles();
         await using pillars = new AsyncDisposableStack();
         for (const [name, text] of Object.entries(texts)) {
           const pid = await createSecret(stack, `exact_${name}`, text);
@@ -107,7 +108,7 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
         await waitFor('the refusal in the audit log', () => isRefusalAudited(stack), { limitMs: 60_000 });
       });
       test('a run is refused without the kms', () =>
-        checkPart(scenario, createStoppablePart('kms', stack, scenario)));
+        checkOutage(scenario, createStoppablePart('kms', stack, scenario)));
     }
     if (cases.includes('others')) {
       test("two sealed hosts of one master get the pillar, one with the last release's module", () =>
@@ -120,15 +121,15 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
       test('the module also survives a sync on a masterless minion', () => checkSyncWithoutMaster(scenario));
       test('the runner explains where each key came from', () => checkExplain(scenario));
       test('a run is refused without the library', () =>
-        checkPart(scenario, createStoppablePart('library', stack, scenario)));
+        checkOutage(scenario, createStoppablePart('library', stack, scenario)));
       test('the guard stops a run whose external pillar was skipped', () => checkGuard(scenario));
     }
     if (cases.includes('outages')) {
       test('the runner says when the pillar cannot be compiled', () =>
-        checkExplainWithout(scenario, createStoppablePart('kms', stack, scenario)));
+        checkExplainDuringOutage(scenario, createStoppablePart('kms', stack, scenario)));
       for (const name of ['merger', 'redis'] as const)
         test(`a run is refused without the ${name}`, () =>
-          checkPart(scenario, createStoppablePart(name, stack, scenario)));
+          checkOutage(scenario, createStoppablePart(name, stack, scenario)));
     }
     test('the runner previews an export, or says that a single-file install cannot', () =>
       checkExportPreview(scenario));
@@ -137,14 +138,14 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
   });
 }
 
-export async function reasonToSkip(): Promise<string | false> {
+export async function findSaltSkipReason(): Promise<string | false> {
   if (process.getuid?.() !== 0) return "Salt's minion runs as root";
   return (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
 }
 
-async function seedEstate({ api, stack, addMaster }: TestStack): Promise<BridgeDescription> {
+async function seedEstate({ api, stack, addMaster }: TestStack): Promise<BridgeConnection> {
   const credentials = await addMaster(MASTER, ['dev']);
-  const write = writeEstate(api);
+  const write = createEstateWriter(api);
   await write.collection('web');
   await write.minion(MASTER, MINION, ['web']);
   await write.minion(MASTER, OTHER_MINION, []);
@@ -182,7 +183,7 @@ async function createSecret({ stack }: TestStack, name: string, stdin: string): 
     XDG_CONFIG_HOME: stack.dir,
   };
   const args = ['pillar', 'create', name, '--root', '--secret', '--json'];
-  const { code, stdout, stderr } = await runInPipe([process.execPath, cliProgram(), ...args], {
+  const { code, stdout, stderr } = await runInPipe([process.execPath, getCliPath(), ...args], {
     env,
     cwd: stack.dir,
     stdin,
@@ -194,8 +195,8 @@ async function createSecret({ stack }: TestStack, name: string, stdin: string): 
 function createStoppablePart(
   name: 'merger' | 'kms' | 'redis' | 'library',
   { stack }: TestStack,
-  scenario: Scene,
-): Part {
+  scenario: SaltScenario,
+): StoppablePart {
   const server = { merger: stack.mergers[0], kms: stack.kms, redis: stack.redis, library: undefined }[name];
   const codes = {
     // A killed merger is only noticed once its heartbeat expires.

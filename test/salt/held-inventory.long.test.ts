@@ -3,11 +3,11 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { openShell, type Shell } from '../../packages/cli/test/shell.ts';
-import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
 import { type Salt, startSalt } from '../support/salt.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { reasonToSkip } from './full-stack.ts';
+import { findSaltSkipReason } from './full-stack.ts';
 
 /** The runner sends inventories in the order of these IDs. */
 const [PROTECTED, OTHER] = ['shop-1', 'web-1'];
@@ -15,7 +15,7 @@ const NEW_SITE = 'amsterdam-2';
 const HELD_LOG_PATTERN = /the inventory of m1\/shop-1 is held by the protection prod\. .*: (colonnade .*)$/mu;
 
 describe("a protection holds a minion's changed inventory", {
-  skip: await reasonToSkip(),
+  skip: await findSaltSkipReason(),
   timeout: 1_200_000,
 }, () => {
   const resources = new AsyncDisposableStack();
@@ -29,12 +29,12 @@ describe("a protection holds a minion's changed inventory", {
   const setSite = (site: string) => writeFile(path.join(salt.dir, 'etc', 'grains'), `site: ${site}\n`);
 
   before(async () => {
-    const world = resources.use(await stackForTests());
-    sh = await openShell(resources.use(await bundledCli(environmentOf(world))));
+    const world = resources.use(await startTestStack());
+    sh = await openShell(resources.use(await createBundledCli(getStackEnv(world))));
     const createToken = async (body: object) =>
       ((await world.api.call('POST', '/tokens', { ...body })).value as { token: string }).token;
     const { redisUser, redisPassword, token } = await world.addMaster('m1');
-    const estate = writeEstate(world.api);
+    const estate = createEstateWriter(world.api);
     await estate.collection('shop');
     await estate.minion('m1', PROTECTED, ['shop']);
     await estate.minion('m1', OTHER, []);

@@ -8,7 +8,7 @@ import type { BridgeClient } from '@colonnade/embedded';
 import { parseValue, toPlain } from '@colonnade/value';
 import { writeCli } from '../support/bundles.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { stackForTests, type TestStack } from '../support/stack.ts';
+import { startTestStack, type TestStack } from '../support/stack.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
 import { runInPipe } from '../support/terminal.ts';
 
@@ -50,7 +50,7 @@ describe('moving a pillar tree', () => {
   let bundle: string;
   before(async () => {
     dir = await tempDir('tree');
-    world = await stackForTests();
+    world = await startTestStack();
     bridge = world.bridge(await world.addMaster(MASTER));
     bundle = path.join(dir.path, 'colonnade.cjs');
     await writeCli(bundle);

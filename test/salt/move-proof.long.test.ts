@@ -5,13 +5,13 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { generatedCases } from '../support/generated-cases.ts';
+import { getCaseCount } from '../support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyLibrary } from '../support/salt.ts';
+import { copyRedisLibrary } from '../support/salt.ts';
 import { seed } from '../support/seed.ts';
-import { stackForTests } from '../support/stack.ts';
+import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
-import { reasonToSkip } from './full-stack.ts';
+import { findSaltSkipReason } from './full-stack.ts';
 
 const here = import.meta.dirname;
 
@@ -19,19 +19,19 @@ const here = import.meta.dirname;
 type Report = { tree: number; faults: string[] } | { summary: string };
 
 test("a new or changed host gets exactly Salt's pillar or an error", {
-  skip: await reasonToSkip(),
+  skip: await findSaltSkipReason(),
   timeout: 3_600_000,
 }, async (t) => {
-  await using world = await stackForTests();
+  await using world = await startTestStack();
   await using folder = await tempDir('proof');
   const { api, redis, secrets } = world.stack;
   const masters = [];
-  for (let number = 0; number < generatedCases(60, 4); number++) {
+  for (let number = 0; number < getCaseCount(60, 4); number++) {
     const { redisUser: username, redisPassword: password, token } = await world.addMaster(`m${number}`);
     const inventories = { api_url: api.url, inventory_token_file: secrets.adminTokenFile };
     masters.push({ master: `m${number}`, port: redis.port, username, password, token, ...inventories });
   }
-  await copyLibrary(folder.path);
+  await copyRedisLibrary(folder.path);
   const python = await ensureVenv(
     'salt-3008',
     await readRequirements(path.join(here, 'requirements-3008.txt')),

@@ -1,11 +1,11 @@
 import { test } from 'node:test';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { RELEASES, unpackRelease } from '../upgrade/release.ts';
-import { reasonToSkip } from './full-stack.ts';
+import { findSaltSkipReason } from './full-stack.ts';
 import { runTrees } from './run-trees.ts';
 
 test('exported trees are right for new minions and compatible with earlier exports', {
-  skip: await reasonToSkip(),
+  skip: await findSaltSkipReason(),
   timeout: 3_600_000,
 }, async () => {
   const releases = {

@@ -4,17 +4,17 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { appendFile, cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { fromPlain, orderedText, toPlain } from '@colonnade/value';
+import { fromPlain, stringifyOrdered, toPlain } from '@colonnade/value';
 import { parse } from 'yaml';
-import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, type SaltVersion, startSalt } from '../support/salt.ts';
 import { soakTest } from '../support/soak-test.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { reasonToSkip } from './full-stack.ts';
+import { findSaltSkipReason } from './full-stack.ts';
 import { diffStatesInCi, tryBranchOnMinion } from './render-recipes.ts';
-import { checkSshHosts, withoutSshd } from './ssh-hosts.ts';
+import { checkSshHosts, skipWithoutSshd } from './ssh-hosts.ts';
 
 const version = (/move-(\d+)\.soak/u.exec(process.argv[1] ?? '')?.[1] ?? '3008') as SaltVersion;
 
@@ -47,7 +47,8 @@ const highstates = new Map<string, string>();
 
 const resolvePath = (...segments: string[]) => path.join(salt.dir, ...segments);
 const readConfig = async (role: string) => JSON.parse(await readFile(resolvePath('etc', role), 'utf8'));
-const fetchStored = async (route: string) => orderedText((await world.api.call('GET', route)).value ?? null);
+const fetchStored = async (route: string) =>
+  stringifyOrdered((await world.api.call('GET', route)).value ?? null);
 
 async function configureMaster(changes: object): Promise<void> {
   await writeFile(
@@ -125,7 +126,7 @@ async function addTemporaryPillar(
   const body = fromPlain({ tgt_type: 'minion', master: 'm1', minion_id: minion, name, outline });
   const { value = null } = await world.api.call('POST', '/pillars?force=true', body);
   const { pid } = toPlain(value) as { pid: string };
-  return { [Symbol.asyncDispose]: async () => void (await writeEstate(world.api).remove(pid)) };
+  return { [Symbol.asyncDispose]: async () => void (await createEstateWriter(world.api).remove(pid)) };
 }
 
 /** Adds ciphertext under harmless names: in an SLS, in an import, under an include's key, and for `decrypt_pillar`. */
@@ -158,7 +159,7 @@ async function addPillarState(): Promise<void> {
 }
 
 async function start(): Promise<void> {
-  world = await stackForTests();
+  world = await startTestStack();
   const { redisUser: username, redisPassword: password, token } = await world.addMaster('m1');
   const { api, redis, secrets } = world.stack;
   salt = await startSalt({
@@ -195,7 +196,7 @@ async function start(): Promise<void> {
 }
 
 describe(`migrating a pillar tree from Salt ${version}`, {
-  skip: await reasonToSkip(),
+  skip: await findSaltSkipReason(),
   timeout: 1_200_000,
 }, () => {
   before(start);
@@ -234,7 +235,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
       api_token_file: resolvePath('secrets', 'api'),
     };
     await configureMaster({ colonnade: { ...(await readConfig('master')).colonnade, ...inventories } });
-    const write = writeEstate(world.api);
+    const write = createEstateWriter(world.api);
     const { pid } = await write.pillar({ tgt_type: 'root' }, 'stranger', 'not in the files');
     const { code, text, collections, secrets, warnings, not_proved } = await run(
       'export',
@@ -343,7 +344,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
   });
 
   test('the comparison finds a value that differs', async () => {
-    const write = writeEstate(world.api);
+    const write = createEstateWriter(world.api);
     const minionTarget = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
     const { pid } = await write.pillar(minionTarget, 'nginx', { sample_rate: 1n });
     const { code, problems, summary } = await run('compare', 'cached=True');
@@ -385,7 +386,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     ])
       assert.ok(text.includes(`─ ${line}\n`), text);
     const { value = null } = await world.api.call('POST', '/pillars/search', {});
-    assert.equal(orderedText(value).match(/\{"!secret-ref":"shared\/direct"\}/gu)?.length, 5);
+    assert.equal(stringifyOrdered(value).match(/\{"!secret-ref":"shared\/direct"\}/gu)?.length, 5);
   });
 
   test('state.apply refuses to run after a forced write breaks a reference', async () => {
@@ -432,7 +433,10 @@ describe(`migrating a pillar tree from Salt ${version}`, {
   test('a branch is tried on a real minion without its stand-ins', () => tryBranchOnMinion(version, salt));
 
   test('after render --gpg, a master without Colonnade gives every minion its original pillar', async () => {
-    await using cli = await bundledCli({ ...environmentOf(world), GNUPGHOME: resolvePath('etc', 'gpgkeys') });
+    await using cli = await createBundledCli({
+      ...getStackEnv(world),
+      GNUPGHOME: resolvePath('etc', 'gpgkeys'),
+    });
     const runOk = async (line: string, env: Record<string, string> = {}) => {
       const { code, stdout, stderr } = await cli.pipe(line.split(' '), { env });
       assert.equal(code, 0, stderr);
@@ -488,7 +492,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
 
   test(
     'a new salt-ssh host gets its pillar at once, and an existing one keeps its own',
-    { skip: withoutSshd },
+    { skip: skipWithoutSshd },
     () => checkSshHosts(world, salt.python),
   );
 });

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { CHECKOUT } from '../faults/cluster/replicas.ts';
+import { REPO_ROOT } from '../faults/cluster/replicas.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { LAST_RELEASE, RELEASES, unpackRelease } from '../upgrade/release.ts';
-import { MINION, type Scene, SECRET } from './scenario.ts';
+import { MINION, type SaltScenario, SECRET } from './scenario.ts';
 
 type Host = { id: string; release?: string; isSealed: boolean };
 
-async function compileOn(scenario: Scene, { id, release = CHECKOUT, isSealed }: Host) {
+async function compileOn(scenario: SaltScenario, { id, release = REPO_ROOT, isSealed }: Host) {
   const config = JSON.parse(await readFile(path.join(scenario.dir, 'etc', 'master'), 'utf8'));
   const { bridge_key, ...options } = config.ext_pillar[0].colonnade;
   const colonnade = { ...options, budget_ms: 10_000, ...(isSealed && { bridge_key }) };
@@ -26,9 +26,9 @@ async function compileOn(scenario: Scene, { id, release = CHECKOUT, isSealed }: 
  * Both hosts share a token and a `bridge_key`, but each negotiates its own session keys. One runs the last release's
  * module, and the soak run adds a host with 0.4's.
  */
-export async function checkTwoSealedHosts(scenario: Scene): Promise<void> {
+export async function checkTwoSealedHosts(scenario: SaltScenario): Promise<void> {
   const releases = {
-    first: CHECKOUT,
+    first: REPO_ROOT,
     second: await unpackRelease(LAST_RELEASE),
     ...(isSoakTest && { third: await unpackRelease(RELEASES['0.4']) }),
   };
@@ -42,7 +42,7 @@ export async function checkTwoSealedHosts(scenario: Scene): Promise<void> {
 /**
  * Checks that release 0.2's module still works when the mergers have a key, and never silently ignores `bridge_key`.
  */
-export async function checkOldModule(scenario: Scene): Promise<void> {
+export async function checkOldModule(scenario: SaltScenario): Promise<void> {
   const release = await unpackRelease(RELEASES['0.2']);
   const plain = await compileOn(scenario, { id: 'old', release, isSealed: false });
   assert.equal(plain.db_password, SECRET, String(plain._errors));

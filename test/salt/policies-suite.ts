@@ -4,15 +4,15 @@ import { readFile, stat, truncate, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { fromPlain, orderedText } from '@colonnade/value';
+import { fromPlain, stringifyOrdered } from '@colonnade/value';
 import { openShell, type Shell } from '../../packages/cli/test/shell.ts';
-import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
+import { createBundledCli, getStackEnv } from '../../packages/cli/test/support.ts';
 import { type Salt, type SaltResult, startSalt } from '../support/salt.ts';
-import { enrolMaster } from '../support/shared-files.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
-import { followPage } from '../support/transcript.ts';
+import { enrollMaster } from '../support/shared-files.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
+import { runPageExamples } from '../support/transcript.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { reasonToSkip } from './full-stack.ts';
+import { findSaltSkipReason } from './full-stack.ts';
 
 const LONG_WAIT = { limitMs: 90_000, everyMs: 250 };
 const read = (...segments: string[]) => readFile(path.resolve(import.meta.dirname, ...segments), 'utf8');
@@ -20,7 +20,7 @@ const read = (...segments: string[]) => readFile(path.resolve(import.meta.dirnam
 /** @param options.isThorough also sends large and damaged files, which takes minutes */
 export async function describePolicies(version: '3006' | '3008', { isThorough = true } = {}): Promise<void> {
   describe(`policies and shared files on Salt ${version}`, {
-    skip: await reasonToSkip(),
+    skip: await findSaltSkipReason(),
     timeout: 1_200_000,
   }, () => {
     const resources = new AsyncDisposableStack();
@@ -35,7 +35,7 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
         `${home}/`,
       );
     const putPillar = (collection_id: string, name: string, value: object) =>
-      writeEstate(world.api).pillar({ tgt_type: 'collection', collection_id }, name, fromPlain(value));
+      createEstateWriter(world.api).pillar({ tgt_type: 'collection', collection_id }, name, fromPlain(value));
     const expectSuccess = async (running: Promise<SaltResult>) => {
       const { code, text } = await running;
       assert.equal(code, 0, text);
@@ -44,17 +44,17 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
 
     before(async () => {
       world = resources.use(
-        await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' }, maxSharedFilesBytes: 2 ** 26 }),
+        await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' }, maxSharedFilesBytes: 2 ** 26 }),
       );
-      const cli = resources.use(await bundledCli(environmentOf(world)));
+      const cli = resources.use(await createBundledCli(getStackEnv(world)));
       [home, sh] = [cli.dir, await openShell(cli)];
-      const estate = writeEstate(world.api);
+      const estate = createEstateWriter(world.api);
       const { redisUser: username, redisPassword: password } = await world.addMaster('m1');
       for (const id of ['web', 'shop']) await estate.collection(id);
       await estate.minion('m1', 'web-1', ['web', 'shop']);
       await sh(await readExample('automation/policies.md'));
       const identity = JSON.stringify({
-        token: await enrolMaster(world, 'm1'),
+        token: await enrollMaster(world, 'm1'),
         expires_at: Date.now() / 1000 + 900,
       });
       const { host, port } = world.stack.redis;
@@ -130,7 +130,7 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
         'the generation',
         async () => {
           const { value = null } = await world.api.call('GET', '/masters/m1/minions/web-1/policies');
-          return orderedText(value).includes('"waiting":[]');
+          return stringifyOrdered(value).includes('"waiting":[]');
         },
         LONG_WAIT,
       );
@@ -158,7 +158,7 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
       const content = randomBytes(1000);
       await writeFile(path.join(home, 'web-1.pem'), content);
       await expectSuccess(salt.saltTo('*', 'saltutil.sync_all'));
-      await followPage('automation/shared-files.md', {
+      await runPageExamples('automation/shared-files.md', {
         cwd: home,
         env: {},
         async adapt(command) {

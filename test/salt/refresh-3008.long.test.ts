@@ -4,13 +4,13 @@ import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
-import { orderedText } from '@colonnade/value';
+import { stringifyOrdered } from '@colonnade/value';
 import { readSaltLogs, type Salt, startSalt } from '../support/salt.ts';
-import { enrolMaster } from '../support/shared-files.ts';
+import { enrollMaster } from '../support/shared-files.ts';
 import { soakTest } from '../support/soak-test.ts';
-import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { reasonToSkip } from './full-stack.ts';
+import { findSaltSkipReason } from './full-stack.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
 const MASTER = 'm1';
@@ -21,22 +21,22 @@ const DB = 'db-1';
 const buildMarkerFile = (text: string) => `witness: ${text}\n`;
 
 describe('the engines of a sealed master with an identity refresh pillars and deliver tokens', {
-  skip: await reasonToSkip(),
+  skip: await findSaltSkipReason(),
   timeout: 1_200_000,
 }, () => {
   let world: TestStack;
-  let estate: ReturnType<typeof writeEstate>;
+  let estate: ReturnType<typeof createEstateWriter>;
   let salt: Salt;
   let motd: string;
   let folder: string;
   before(async () => {
-    world = await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50', HOOKS_GRACE_MS: '100' } });
-    estate = writeEstate(world.api);
+    world = await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50', HOOKS_GRACE_MS: '100' } });
+    estate = createEstateWriter(world.api);
     const { redis, secrets } = world.stack;
     const { redisUser, redisPassword } = await world.addMaster(MASTER);
     for (const id of [WEB, DB]) await estate.minion(MASTER, id, []);
     const identity = JSON.stringify({
-      token: await enrolMaster(world, MASTER),
+      token: await enrollMaster(world, MASTER),
       expires_at: Date.now() / 1000 + 900,
     });
     folder = path.join(world.stack.dir, 'task-tokens');
@@ -182,7 +182,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
       'GET',
       '/identity/pillars',
     );
-    assert.match(orderedText(identityPillars.value ?? null), /correct horse/u);
+    assert.match(stringifyOrdered(identityPillars.value ?? null), /correct horse/u);
 
     await world.api.call('POST', `/tasks/${id}/state`, { state: 'succeeded' });
     await waitUntil('the file to go', async () => (await readdir(folder)).length === 0);

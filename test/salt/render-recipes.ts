@@ -5,7 +5,7 @@ import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { parse } from 'yaml';
 import { openShell } from '../../packages/cli/test/shell.ts';
-import { bundledCli } from '../../packages/cli/test/support.ts';
+import { createBundledCli } from '../../packages/cli/test/support.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import type { Salt, SaltVersion } from '../support/salt.ts';
 
@@ -17,7 +17,7 @@ async function openBranch(resources: AsyncDisposableStack, version: SaltVersion,
   const requirements = await readRequirements(path.join(import.meta.dirname, `requirements-${version}.txt`));
   const bin = path.dirname(await ensureVenv(`salt-${version}`, requirements));
   const cli = resources.use(
-    await bundledCli({ PATH: `${bin}:${process.env.PATH}`, PYTHONWARNINGS: 'ignore' }),
+    await createBundledCli({ PATH: `${bin}:${process.env.PATH}`, PYTHONWARNINGS: 'ignore' }),
   );
   const shell = await openShell(cli);
   await cp(EXAMPLES, cli.dir, { recursive: true });

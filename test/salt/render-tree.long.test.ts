@@ -4,9 +4,16 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { keepJson, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { outlineOf } from '@colonnade/value/outline';
-import { writeTree } from '../../packages/cli/src/render/tree.ts';
+import {
+  attachRawJson,
+  parseValue,
+  stringifyOrdered,
+  toOrderedObject,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import { valueToOutline } from '@colonnade/value/outline';
+import { writePillarTree } from '../../packages/cli/src/render/tree.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { tempDir } from '../support/temp.ts';
@@ -59,7 +66,7 @@ const PLAIN: [string, Value][] = [
   ['10', parseValue('{"b":null,"22":true,"3":[[],{}],"!binary":"AA=="}')],
   ['9', parseValue(NUMBERS)],
   ['deep', parseValue(`${'['.repeat(64)}${']'.repeat(64)}`)],
-  ['strings', objectOf(STRINGS.map((text) => [text, [text]]))],
+  ['strings', toOrderedObject(STRINGS.map((text) => [text, [text]]))],
 ];
 
 const COMPARE = `
@@ -87,9 +94,9 @@ async function compareWithSalt(version: string, isIncluded = false): Promise<voi
   const [rawJson, marked, last] = ['{"b":1,"2":1.0}', parseValue(MARKED), 'ends with\na newline\n'];
   const values = {
     zz: last,
-    u: keepJson({}, rawJson),
+    u: attachRawJson({}, rawJson),
     typed: marked,
-    ...objectOf(PLAIN),
+    ...toOrderedObject(PLAIN),
     colonnade: 'hidden',
   };
   const minions = [
@@ -97,17 +104,17 @@ async function compareWithSalt(version: string, isIncluded = false): Promise<voi
     { id: 'empty', pillar: {} },
     ...IDS.map((id) => ({ id, pillar: { id } })),
   ];
-  await writeTree(out, minions, { signal: new AbortController().signal });
+  await writePillarTree(out, minions, { signal: new AbortController().signal });
   const expected: ValueObject = {
-    values: objectOf([
-      ...PLAIN.map(([name, value]) => [name, outlineOf(value)] as const),
+    values: toOrderedObject([
+      ...PLAIN.map(([name, value]) => [name, valueToOutline(value)] as const),
       ['typed', marked],
       ['u', parseValue(rawJson)],
       ['zz', last],
     ]),
     empty: {},
     stranger: {},
-    ...objectOf(IDS.map((id) => [id, { id }])),
+    ...toOrderedObject(IDS.map((id) => [id, { id }])),
   };
   if (isIncluded) {
     renameSync(path.join(out, 'top.sls'), path.join(out, 'rendered.sls'));
@@ -123,7 +130,7 @@ async function compareWithSalt(version: string, isIncluded = false): Promise<voi
   };
   writeFileSync(path.join(dir.path, 'master'), JSON.stringify(config));
   const library = path.join(import.meta.dirname, '..', '..', 'infra', 'salt');
-  const options = { cwd: dir.path, input: orderedText(expected), encoding: 'utf8' } as const;
+  const options = { cwd: dir.path, input: stringifyOrdered(expected), encoding: 'utf8' } as const;
   const compared = execFileSync(python, ['-c', COMPARE, library], options).trim().split('\n');
   assert.deepEqual(
     compared.map((line) => JSON.parse(line)),

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { bundledCli } from '../../packages/cli/test/support.ts';
+import { createBundledCli } from '../../packages/cli/test/support.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
-import { copyLibrary } from '../support/salt.ts';
-import { stackForTests } from '../support/stack.ts';
+import { copyRedisLibrary } from '../support/salt.ts';
+import { startTestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 
 const here = import.meta.dirname;
@@ -20,16 +20,16 @@ export async function runTrees(
   trees: number,
   releases: Record<string, string | null>,
 ): Promise<void> {
-  await using world = await stackForTests();
+  await using world = await startTestStack();
   await using folder = await tempDir('trees');
-  await using cli = await bundledCli();
+  await using cli = await createBundledCli();
   const { api, redis, secrets } = world.stack;
   const masters = [];
   for (let number = 0; number < trees; number++) {
     const { redisUser: username, redisPassword: password, token } = await world.addMaster(`m${number}`);
     masters.push({ master: `m${number}`, port: redis.port, username, password, token, api_url: api.url });
   }
-  await copyLibrary(folder.path);
+  await copyRedisLibrary(folder.path);
   const python = await ensureVenv(
     'salt-3008',
     await readRequirements(path.join(here, 'requirements-3008.txt')),

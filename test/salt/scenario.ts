@@ -10,11 +10,11 @@ import {
   type SaltResult,
   startSalt,
 } from '../support/salt.ts';
-import { findTraces } from '../support/search-traces.ts';
+import { findSecretLeaks } from '../support/search-traces.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 /** The bridge's address, and the credentials that a Salt master uses for it. */
-export type BridgeDescription = {
+export type BridgeConnection = {
   redisHost: string;
   redisPort: number;
   username: string;
@@ -24,10 +24,10 @@ export type BridgeDescription = {
   bridgeKey: string;
 };
 
-export type ApiDescription = { url: string; token: string };
+export type ApiConnection = { url: string; token: string };
 
 /** A component that can be stopped, and the error codes that a minion then sees. */
-export type Part = { takeAway(): Promise<void>; bringBack(): Promise<void>; codes: RegExp };
+export type StoppablePart = { takeAway(): Promise<void>; bringBack(): Promise<void>; codes: RegExp };
 
 export const MINION = 'web-1';
 export const OTHER_MINION = 'db-1';
@@ -35,17 +35,17 @@ export const OTHER_MINION = 'db-1';
 export const SECRET = 'plaintext-für-web "1"';
 export const OTHER_SECRET = 'plaintext-of-db-1-alone';
 
-export type Scene = Salt & {
+export type SaltScenario = Salt & {
   /** The file that the state renders the secret into. */
   target: string;
 };
 
 /** Starts Salt against a bridge. trace.long.test.ts covers the third installation method, `module_dirs`. */
-export async function startScene(
+export async function startSaltScenario(
   { version, install }: Pick<SaltOptions, 'version' | 'install'>,
-  bridge: BridgeDescription,
-  api: ApiDescription,
-): Promise<Scene> {
+  bridge: BridgeConnection,
+  api: ApiConnection,
+): Promise<SaltScenario> {
   const salt = await startSalt({
     version,
     install,
@@ -103,7 +103,7 @@ const exactState = `
 
 /** Checks that the running minion writes each pillar `exact_NAME` to a file with exactly the bytes of `texts[NAME]`. */
 export async function checkExactTexts(
-  scenario: Scene,
+  scenario: SaltScenario,
   texts: Readonly<Record<string, string>>,
 ): Promise<void> {
   const { code, text } = await scenario.salt('state.apply', 'exact');
@@ -113,7 +113,7 @@ export async function checkExactTexts(
 }
 
 /** Checks that the master merges files and scopes, decrypts the secret and sets the marker. */
-export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
+export async function checkShowPillar({ saltRun }: SaltScenario): Promise<void> {
   const { value, text } = await saltRun('pillar.show_pillar', MINION);
   const { colonnade, ...pillar } = requireObject(value, text);
   assert.deepEqual(pillar, {
@@ -132,7 +132,10 @@ export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
  * Checks that the master gets the same pillar without `bridge_key`, and that the mergers count a plain request only in
  * that case.
  */
-export async function checkPlainIsEqual(scenario: Scene, countPlain: () => Promise<number>): Promise<void> {
+export async function checkPlainMatchesSealed(
+  scenario: SaltScenario,
+  countPlain: () => Promise<number>,
+): Promise<void> {
   const show = async () => {
     const { value, text } = await scenario.saltRun('pillar.show_pillar', MINION);
     const { colonnade, ...pillar } = requireObject(value, text);
@@ -152,7 +155,10 @@ export async function checkPlainIsEqual(scenario: Scene, countPlain: () => Promi
 }
 
 /** Checks that viewing the pillar of a mistyped ID returns only the shared pillars and does not register a minion. */
-export async function checkLook({ saltRun }: Scene, listMinions: () => Promise<string[]>): Promise<void> {
+export async function checkViewDoesNotRegister(
+  { saltRun }: SaltScenario,
+  listMinions: () => Promise<string[]>,
+): Promise<void> {
   const { value, text } = await saltRun('pillar.show_pillar', 'wbe-1');
   const { motd, colonnade } = requireObject(value, text);
   assert.equal(motd, 'of the root', text);
@@ -162,7 +168,7 @@ export async function checkLook({ saltRun }: Scene, listMinions: () => Promise<s
 
 /** Checks that an orchestration gets the shared pillars and does not register a minion. */
 export async function checkOrchestration(
-  { saltRun }: Scene,
+  { saltRun }: SaltScenario,
   listMinions: () => Promise<string[]>,
 ): Promise<void> {
   const { text } = await saltRun('state.orchestrate', 'look');
@@ -171,7 +177,7 @@ export async function checkOrchestration(
 }
 
 /** Checks that setting Salt's environment removes no pillars, and that `dev` adds its own. */
-export async function checkEnvironments({ saltCall, dir, unmask }: Scene): Promise<void> {
+export async function checkEnvironments({ saltCall, dir, unmask }: SaltScenario): Promise<void> {
   const check = async (argument: string, added?: string) => {
     const { value, text } = await saltCall('pillar.items', argument, ...unmask);
     const { motd, db_password, stage } = requireObject(requireObject(value, text).local, text);
@@ -190,7 +196,7 @@ export async function checkEnvironments({ saltCall, dir, unmask }: Scene): Promi
 }
 
 /** Checks that the mine, and targeting by grain and by pillar, still work with the documented configuration. */
-export async function checkMine({ salt, saltCall, saltRun }: Scene): Promise<void> {
+export async function checkMine({ salt, saltCall, saltRun }: SaltScenario): Promise<void> {
   assert.equal((await salt('mine.send', 'greeting', 'mine_function=test.echo', 'hello')).code, 0);
   await waitFor('the mine', async () => {
     const { value } = await saltCall('mine.get', 'kernel:Linux', 'greeting', 'grain');
@@ -201,7 +207,7 @@ export async function checkMine({ salt, saltCall, saltRun }: Scene): Promise<voi
 }
 
 /** Checks that a state run on the minion writes the secret to the file. */
-export async function checkApply(scenario: Scene, apply = scenario.salt): Promise<void> {
+export async function checkApply(scenario: SaltScenario, apply = scenario.salt): Promise<void> {
   await rm(scenario.target, { force: true });
   const result = await apply('state.apply');
   assert.equal(result.code, 0, result.text);
@@ -210,7 +216,7 @@ export async function checkApply(scenario: Scene, apply = scenario.salt): Promis
 }
 
 /** Checks that a run is refused and writes nothing while the component is down, and works again once it is back. */
-export async function checkPart(scenario: Scene, part: Part): Promise<void> {
+export async function checkOutage(scenario: SaltScenario, part: StoppablePart): Promise<void> {
   await part.takeAway();
   try {
     await rm(scenario.target, { force: true });
@@ -242,7 +248,7 @@ function assertOnlyErrorCodes({ text }: SaltResult): void {
  * Salt skips a module that it cannot import and reports success, which is why the guard exists. This check breaks the
  * module between two runs of the same master, as a failed upgrade would.
  */
-export async function checkGuard(scenario: Scene): Promise<void> {
+export async function checkGuard(scenario: SaltScenario): Promise<void> {
   const restore = await breakFile(scenario.moduleFile, 'import a_module_that_is_not_there\n');
   try {
     const unguarded = await scenario.saltCall('state.apply', 'app');
@@ -263,24 +269,24 @@ export async function checkGuard(scenario: Scene): Promise<void> {
 }
 
 /** Checks that a minion that requests another minion's scope gets nothing from it. */
-export async function checkForeignScope(scenario: Scene, master: string): Promise<void> {
+export async function checkForeignScope(scenario: SaltScenario, master: string): Promise<void> {
   const scope = `minion_id:${OTHER_MINION};master:${master}`;
   const { value, text } = await scenario.saltCall('pillar.items', `pillarenv=${scope}`, ...scenario.unmask);
   const { local } = requireObject(value, text);
-  assert.deepEqual(findTraces('the answer', Buffer.from(text), [OTHER_SECRET]), []);
+  assert.deepEqual(findSecretLeaks('the answer', Buffer.from(text), [OTHER_SECRET]), []);
   assert.ok(!('db_root' in requireObject(local, text)), text);
   assert.match(text, /COLONNADE_FORBIDDEN/);
 }
 
 /** Checks that the runner names the source of every key without showing any secret. */
-export async function checkExplain({ saltRun }: Scene): Promise<void> {
+export async function checkExplain({ saltRun }: SaltScenario): Promise<void> {
   const { value, text } = await saltRun('colonnade.explain', MINION);
   const { keys, errors } = requireObject(value, text) as {
     keys: Record<string, KeyExplanation>;
     errors?: unknown;
   };
   assert.equal(errors, undefined, text);
-  assert.deepEqual(findTraces('the explanation', Buffer.from(text), [SECRET, OTHER_SECRET]), []);
+  assert.deepEqual(findSecretLeaks('the explanation', Buffer.from(text), [SECRET, OTHER_SECRET]), []);
   const sources = Object.fromEntries(Object.entries(keys).map(([name, { from }]) => [name, from]));
   assert.deepEqual(sources, {
     db_password: ['colonnade'],
@@ -311,7 +317,7 @@ export async function checkExplain({ saltRun }: Scene): Promise<void> {
 }
 
 /** Checks that the export renders the files with the running minion's grains. */
-export async function checkExportPreview({ saltRun, dir, moduleFile }: Scene): Promise<void> {
+export async function checkExportPreview({ saltRun, dir, moduleFile }: SaltScenario): Promise<void> {
   const { value, text } = await saltRun('colonnade.export', path.join(dir, 'secrets', 'api-token'));
   if (moduleFile.includes('extmods')) return assert.match(text, /single files cannot export/);
   const { collections } = requireObject(value, text);
@@ -319,7 +325,10 @@ export async function checkExportPreview({ saltRun, dir, moduleFile }: Scene): P
 }
 
 /** Checks that when the pillar cannot be compiled, the runner says so and still lists the scopes. */
-export async function checkExplainWithout({ saltRun }: Scene, part: Part): Promise<void> {
+export async function checkExplainDuringOutage(
+  { saltRun }: SaltScenario,
+  part: StoppablePart,
+): Promise<void> {
   await part.takeAway();
   try {
     const { code, value, text } = await saltRun('colonnade.explain', MINION);
@@ -341,8 +350,8 @@ type KeyExplanation = {
 };
 
 /** Checks that the logs of Salt's daemons contain no secrets. */
-export async function checkLogs(scenario: Scene, secrets: readonly string[]): Promise<void> {
-  assert.deepEqual(findTraces("Salt's logs", Buffer.from(await readSaltLogs(scenario)), secrets), []);
+export async function checkLogs(scenario: SaltScenario, secrets: readonly string[]): Promise<void> {
+  assert.deepEqual(findSecretLeaks("Salt's logs", Buffer.from(await readSaltLogs(scenario)), secrets), []);
 }
 
 function requireObject(value: unknown, text: string): Record<string, unknown> {

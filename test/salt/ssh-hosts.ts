@@ -6,22 +6,22 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { isSoakTest } from '../support/generated-cases.ts';
-import { copyLibrary } from '../support/salt.ts';
-import { type TestStack, writeEstate } from '../support/stack.ts';
+import { copyRedisLibrary } from '../support/salt.ts';
+import { createEstateWriter, type TestStack } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 
 const run = promisify(execFile);
 const SSHD = '/usr/sbin/sshd';
 const MODULE = path.join(import.meta.dirname, '..', '..', 'infra', 'salt', 'colonnade_salt');
 
-export const withoutSshd = existsSync(SSHD) ? false : 'needs sshd';
+export const skipWithoutSshd = existsSync(SSHD) ? false : 'needs sshd';
 
 /** A rule on a grain applies to a new host at once, but not to one that was registered without an inventory. */
 export async function checkSshHosts(world: TestStack, python: string): Promise<void> {
   await using dir = await tempDir('salt-ssh');
   const resolvePath = (name: string) => path.join(dir.path, name);
   const salt = await configure(world, python, resolvePath);
-  const write = writeEstate(world.api);
+  const write = createEstateWriter(world.api);
   const rule = { field: 'properties.grains.site', op: 'eq', value: 'ssh-site' };
   const imported = [
     { kind: 'collection', id: 'by-site', name: 'By site', rule },
@@ -63,7 +63,7 @@ async function configure(
   const { redisUser: username, redisPassword: password, token } = await addMaster('ssh');
   const sender = await api.call('POST', '/tokens', { sub: 'ssh-inventories', inventories_of: 'ssh' });
   await writeFile(resolvePath('inventory-token'), (sender.value as { token: string }).token, { mode: 0o600 });
-  await copyLibrary(resolvePath('lib'));
+  await copyRedisLibrary(resolvePath('lib'));
   await mkdir('/run/sshd', { recursive: true });
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', resolvePath('key')]);
   await writeFile(resolvePath('known_hosts'), `127.0.0.1 ${await readFile(resolvePath('key.pub'), 'utf8')}`);

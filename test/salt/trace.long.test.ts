@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { type Salt, startSalt } from '../support/salt.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { startSpanCollector } from '../support/span-collector.ts';
-import { stackForTests, writeEstate } from '../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { reasonToSkip } from './full-stack.ts';
+import { findSaltSkipReason } from './full-stack.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
-const skip = await reasonToSkip();
+const skip = await findSaltSkipReason();
 
 test('a Salt compile and its audit record belong to the same trace', { skip }, () =>
   checkTrace((salt) => salt.restartMaster({ library: true }).then(() => checkPassword(salt))),
@@ -31,10 +31,10 @@ async function checkPassword(salt: Salt): Promise<void> {
 /** @param restartAndCompile restarts the master, which turns tracing on, and then asks for a pillar */
 async function checkTrace(restartAndCompile: (salt: Salt) => Promise<void>): Promise<void> {
   using collector = await startSpanCollector();
-  await using world = await stackForTests({ env: collector.env });
+  await using world = await startTestStack({ env: collector.env });
   const { redis, auditLog } = world.stack;
   const { redisUser, redisPassword, token } = await world.addMaster('m1');
-  await writeEstate(world.api).pillar({ tgt_type: 'root' }, 'password', 's3cret', true);
+  await createEstateWriter(world.api).pillar({ tgt_type: 'root' }, 'password', 's3cret', true);
   await using salt = await startSalt({
     version: '3008',
     install: 'folder',

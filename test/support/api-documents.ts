@@ -3,7 +3,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import formats from 'ajv-formats';
 
 /** Returns a function that asserts that a value fits the schema under some keys of an OpenAPI or AsyncAPI document. */
-export function schemaChecker(document: object): (keys: readonly string[], value: unknown) => void {
+export function createSchemaChecker(document: object): (keys: readonly string[], value: unknown) => void {
   const ajv = new Ajv2020({ strict: false, validateSchema: false, inlineRefs: false });
   formats.default(ajv).addSchema(document, 'api');
   return (keys, value) => {

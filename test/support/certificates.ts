@@ -5,10 +5,10 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-export type Certificate = { certFile: string; keyFile: string };
+export type CertificateFiles = { certFile: string; keyFile: string };
 
 /** Creates a certificate authority in a folder, using `openssl`. */
-export async function makeAuthority(dir: string, name: string) {
+export async function createTestAuthority(dir: string, name: string) {
   const ca = getCertificatePaths(dir, name);
   await generateKey(ca.keyFile);
   await run('openssl', [
@@ -27,7 +27,7 @@ export async function makeAuthority(dir: string, name: string) {
   return {
     ...ca,
     /** Issues a certificate that works for a client with this common name, and for a server at `names`. */
-    async issue(commonName: string, names = ['IP:127.0.0.1', 'DNS:localhost']): Promise<Certificate> {
+    async issue(commonName: string, names = ['IP:127.0.0.1', 'DNS:localhost']): Promise<CertificateFiles> {
       const files = getCertificatePaths(dir, `${name}-${commonName}`);
       const [request, extensions] = [`${files.certFile}.csr`, `${files.certFile}.ext`];
       await generateKey(files.keyFile);
@@ -64,7 +64,7 @@ export async function makeAuthority(dir: string, name: string) {
   };
 }
 
-function getCertificatePaths(dir: string, name: string): Certificate {
+function getCertificatePaths(dir: string, name: string): CertificateFiles {
   return { certFile: path.join(dir, `${name}.crt`), keyFile: path.join(dir, `${name}.key`) };
 }
 

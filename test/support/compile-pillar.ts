@@ -4,13 +4,13 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { stringify } from 'yaml';
 import { ensureVenv, readRequirements } from './python.ts';
-import { copyLibrary } from './salt.ts';
+import { copyRedisLibrary } from './salt.ts';
 
 /** Writes a master configuration to `dir/master`, and prepares a Python environment that has Salt. */
 export async function prepareSalt(dir: string, config: object) {
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));
-  if (await mkdir(dir, { recursive: true })) await copyLibrary(path.join(dir, 'lib'));
+  if (await mkdir(dir, { recursive: true })) await copyRedisLibrary(path.join(dir, 'lib'));
   await writeFile(
     path.join(dir, 'master'),
     stringify({ id: 'master', ...config, root_dir: dir, enable_fqdns_grains: false }),

@@ -1,6 +1,12 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { findOnPath, installOnce, runCommand, toolsCache, withProgress } from '@colonnade/embedded/servers';
+import {
+  findOnPath,
+  getToolsCacheDir,
+  installOnce,
+  runCommand,
+  withProgress,
+} from '@colonnade/embedded/servers';
 
 /** The single list of the packages and versions that the tests install from conda-forge. */
 const ENVIRONMENTS = {
@@ -31,7 +37,7 @@ export async function installFromConda(
 ): Promise<string> {
   const packages = ENVIRONMENTS[name];
   const folder = `${packages.join('-').replaceAll('=', '-')}-${process.platform}-${process.arch}`;
-  const target = path.join(toolsCache(env), folder);
+  const target = path.join(getToolsCacheDir(env), folder);
   const programs = path.join(target, 'bin');
   if (existsSync(target)) return programs;
   const [micromamba] = findOnPath('micromamba', env);

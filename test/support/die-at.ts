@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
  * Tells a process to die just before or after its Nth change under a folder, where N is `step` and starts at 1. Dying
  * before a write leaves half of the data written.
  */
-export type DeathOrder = { step: number; when: 'before' | 'after'; below: string };
+export type KillPoint = { step: number; when: 'before' | 'after'; below: string };
 
 const PRELOAD = new URL('../fixtures/die-at.ts', import.meta.url).href;
 
@@ -16,7 +16,7 @@ const PRELOAD = new URL('../fixtures/die-at.ts', import.meta.url).href;
  * Returns the environment that lets a test tell a service when to die. It enables the compile cache, because the
  * service restarts often.
  */
-export function killableEnv(controlFile: string): Record<string, string> {
+export function buildKillableEnv(controlFile: string): Record<string, string> {
   return {
     DIE_AT_FILE: controlFile,
     NODE_OPTIONS: `--disable-warning=ExperimentalWarning --import=${PRELOAD}`,
@@ -24,18 +24,18 @@ export function killableEnv(controlFile: string): Record<string, string> {
   };
 }
 
-/** Writes a `DeathOrder` to the control file. A program that is already running starts counting at its next change. */
-export async function orderDeath(controlFile: string, killPoint: DeathOrder): Promise<void> {
+/** Writes a `KillPoint` to the control file. A program that is already running starts counting at its next change. */
+export async function setKillPoint(controlFile: string, killPoint: KillPoint): Promise<void> {
   await writeFile(`${controlFile}.next`, JSON.stringify(killPoint));
   await rename(`${controlFile}.next`, controlFile);
 }
 
-export async function callOffDeath(controlFile: string): Promise<void> {
+export async function clearKillPoint(controlFile: string): Promise<void> {
   await rm(controlFile, { force: true });
 }
 
 /**
- * Runs a program that writes its own `DeathOrder` when it starts the work under test, and kills itself at that step.
+ * Runs a program that writes its own `KillPoint` when it starts the work under test, and kills itself at that step.
  * @returns whether it ran to completion
  * @throws Error with its output if it failed in any other way
  */
@@ -44,8 +44,8 @@ export async function runKillable(
   controlFile: string,
   args: readonly string[],
 ): Promise<boolean> {
-  await callOffDeath(controlFile);
-  const env = { ...process.env, ...killableEnv(controlFile) };
+  await clearKillPoint(controlFile);
+  const env = { ...process.env, ...buildKillableEnv(controlFile) };
   const child: ChildProcess = spawn(process.execPath, [program, ...args], {
     env,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -66,7 +66,7 @@ export async function runKillable(
  * @returns the number of changes that the operation makes
  */
 export async function killAtEachStep(
-  dieAt: (step: number, when: DeathOrder['when']) => Promise<boolean>,
+  dieAt: (step: number, when: KillPoint['when']) => Promise<boolean>,
   maxSteps = 60,
 ): Promise<number> {
   let step = 1;

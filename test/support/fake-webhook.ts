@@ -2,17 +2,17 @@ import { writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import path from 'node:path';
 import { fromPlain, parseValue, type Value, type ValueObject, valueToYaml } from '@colonnade/value';
-import { freePort } from './free-port.ts';
+import { findFreePort } from './free-port.ts';
 
 /** Decides how the webhook responds to a list of events. Undefined means 200. */
-export type Behaviour = (
+export type WebhookBehavior = (
   ids: readonly string[],
   response: ServerResponse,
   request: IncomingMessage,
 ) => Promise<void> | void;
 
 /** Starts a webhook that records the events it accepts. */
-export async function startWebhook(initialBehavior?: Behaviour) {
+export async function startFakeWebhook(initialBehavior?: WebhookBehavior) {
   const accepted: Value[] = [];
   const batches: string[][] = [];
   let behavior = initialBehavior;
@@ -35,7 +35,7 @@ export async function startWebhook(initialBehavior?: Behaviour) {
       response.writeHead(200).end('{}');
     })();
   });
-  const port = await freePort();
+  const port = await findFreePort();
   const listen = () => new Promise<void>((resolve) => server.listen(port, '127.0.0.1', () => resolve()));
   await listen();
   return {
@@ -43,7 +43,7 @@ export async function startWebhook(initialBehavior?: Behaviour) {
     taken: accepted,
     lists: batches,
     ids: () => accepted.map((event) => String((event as ValueObject).auditID)),
-    behave: (next: Behaviour | undefined) => {
+    behave: (next: WebhookBehavior | undefined) => {
       behavior = next;
     },
     /** Stops listening, so that connections are refused. */

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
-import { type Link, openLink } from '../faults/link.ts';
+import { openProxyLink, type ProxyLink } from '../faults/link.ts';
 import { waitFor } from './wait-for.ts';
 
 /** Makes some processes behave as if they ran on a half-broken host, without changing anything on this machine. */
@@ -15,7 +15,7 @@ export type FaultyHost = AsyncDisposable & {
   /** The host's date. */
   nowMs(): number;
   /** Returns the links from this host to one kind of server. */
-  linksTo(kind: string): readonly Link[];
+  linksTo(kind: string): readonly ProxyLink[];
 };
 
 const LONG_WAIT = { limitMs: 90_000, everyMs: 500 };
@@ -28,8 +28,8 @@ export async function createFaultyHost(
   const clockFile = path.join(dir, 'faulty-clock');
   await writeFile(clockFile, '0');
   const resources = new AsyncDisposableStack();
-  const links = new Map<number, Link>();
-  for (const port of Object.values(servers).flat()) links.set(port, resources.use(await openLink(port)));
+  const links = new Map<number, ProxyLink>();
+  for (const port of Object.values(servers).flat()) links.set(port, resources.use(await openProxyLink(port)));
   const clock = { wrongMs: 0, passedMs: 0 };
   const setClock = (change: Partial<typeof clock>): Promise<void> => {
     const { wrongMs: skewMs, passedMs } = Object.assign(clock, change);
@@ -61,7 +61,7 @@ export async function fillDisk(file: string): Promise<void> {
 }
 
 /** @returns the reason that the process gives in `/readyz` */
-export function untilStoodDown({ name, url }: { name: string; url: string }): Promise<string> {
+export function waitUntilOutOfService({ name, url }: { name: string; url: string }): Promise<string> {
   const readReason = async () => {
     const response = await fetch(`${url}/readyz`);
     const { checks } = (await response.json()) as { checks: { name: string; reason?: string }[] };
@@ -70,6 +70,6 @@ export function untilStoodDown({ name, url }: { name: string; url: string }): Pr
   return waitFor(`${name} to stand down`, readReason, LONG_WAIT);
 }
 
-export async function untilBack({ name, url }: { name: string; url: string }): Promise<void> {
+export async function waitUntilBackInService({ name, url }: { name: string; url: string }): Promise<void> {
   await waitFor(`${name} to be ready`, async () => (await fetch(`${url}/readyz`)).ok, LONG_WAIT);
 }

@@ -5,7 +5,11 @@ import { readClock } from '../../services/pillar-api/src/minions/states/record.t
 type Day = { daysAgo: number; served?: string[]; keys?: string[]; newKeys?: string[] };
 
 /** Stores the evidence that a master would have left over some days, oldest first. */
-export async function writePast(storePath: string, master: string, days: readonly Day[]): Promise<void> {
+export async function seedFleetHistory(
+  storePath: string,
+  master: string,
+  days: readonly Day[],
+): Promise<void> {
   await using store = await openSqliteStore({ path: storePath });
   const clock = await readClock(store);
   for (const { daysAgo, served = [], keys, newKeys = [] } of days) {

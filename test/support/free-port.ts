@@ -1,1 +1,1 @@
-export { freePort } from '@colonnade/embedded/servers';
+export { findFreePort } from '@colonnade/embedded/servers';

@@ -1,4 +1,4 @@
-import { anyJson, mutantsOf, ODD_TEXTS, textChanges } from './fuzz.ts';
+import { arbitraryJson, arbitraryMutants, arbitraryTextMutation, TRICKY_STRINGS } from './fuzz.ts';
 import { fc } from './property.ts';
 
 /** The eight fields of an encrypted value, as they appear in JSON. */
@@ -30,18 +30,18 @@ const HUGE = 'A'.repeat(400_000);
  * Generates encrypted values as JSON with one or two mutations to a field, between fields, to a type or to the
  * structure. Some results are not valid JSON, and some happen to be genuine.
  */
-export function encMutants(genuine: readonly EncFields[]): fc.Arbitrary<string> {
+export function arbitraryEncMutants(genuine: readonly EncFields[]): fc.Arbitrary<string> {
   const change = arbitraryMemberMutation(genuine);
   const fieldMutants = fc
     .tuple(fc.constantFrom(...genuine), fc.array(change, { minLength: 1, maxLength: 2 }), arbitraryWrapper)
     .map(([fields, changes, wrap]) =>
       wrap(formatMembers(changes.reduce((members, mutate) => mutate(members), toMembers(fields)))),
     );
-  const textMutants = mutantsOf(genuine.map((fields) => formatMembers(toMembers(fields))));
+  const textMutants = arbitraryMutants(genuine.map((fields) => formatMembers(toMembers(fields))));
   return fc.oneof({ weight: 5, arbitrary: fieldMutants }, { weight: 1, arbitrary: textMutants });
 }
 
-export function encText(fields: EncFields): string {
+export function formatEncValue(fields: EncFields): string {
   return formatMembers(toMembers(fields));
 }
 
@@ -72,13 +72,13 @@ function arbitraryMemberMutation(genuine: readonly EncFields[]): fc.Arbitrary<Mu
   const other = fc.constantFrom(...genuine);
   const texts = genuine.flatMap((fields) => Object.values(fields).map(String));
   const json = fc.oneof(
-    anyJson().map((value) => JSON.stringify(value)),
+    arbitraryJson().map((value) => JSON.stringify(value)),
     fc.constantFrom(...NUMBERS, JSON.stringify(HUGE)),
   );
-  const oddName = fc.constantFrom(...ODD_TEXTS, 'extra', '$enc', 'V', 'v ', 'kid\u0000', 'ct_b64\u200b');
+  const oddName = fc.constantFrom(...TRICKY_STRINGS, 'extra', '$enc', 'V', 'v ', 'kid\u0000', 'ct_b64\u200b');
   return fc.oneof(
     fc
-      .tuple(field, textChanges(texts))
+      .tuple(field, arbitraryTextMutation(texts))
       .map(([name, change]) => mutateMember(name, (text) => mutateText(text, change))),
     fc
       .tuple(fc.constantFrom(...BYTE_FIELDS), arbitraryByteMutation())

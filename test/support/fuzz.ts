@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { ColonnadeError } from '@colonnade/contracts';
-import { generatedCases } from './generated-cases.ts';
+import { getCaseCount } from './generated-cases.ts';
 import { fc } from './property.ts';
 
 /** Returns property options that run `total` cases in the soak run, and a sample in other runs. */
-export function fuzzRuns(total: number): { numRuns: number } {
-  return { numRuns: generatedCases(total, 50) };
+export function getFuzzOptions(total: number): { numRuns: number } {
+  return { numRuns: getCaseCount(total, 50) };
 }
 
 /** Property names that every object has, and strings that tend to trip up parsers. */
-export const ODD_TEXTS = [
+export const TRICKY_STRINGS = [
   ...['__proto__', 'constructor', 'toString', 'hasOwnProperty', 'null', 'undefined', 'NaN', '{}', '[]', '""'],
   ...['', ' ', '\n', '\r\n', '\t', '\u0000', '\ufeff', '\u202e', '\ud800', 'İ', 'ﬀ', '𐀀', 'é', '\u0301'],
   ...['=', '==', '+', '/', '-', '_', '.', '..', '../', '%00', '%2e', '\\', '"', "'", ';', ':', 'e30', 'AAAA'],
@@ -23,9 +23,9 @@ const BASE64_ALPHABET = BASE64URL_ALPHABET.replace('-_', '+/');
  * Generates malicious or accidental changes to a string's bits, characters, parts, length or encoding.
  * @param others strings whose parts may be spliced in
  */
-export function textChanges(others: readonly string[]): fc.Arbitrary<Mutation> {
+export function arbitraryTextMutation(others: readonly string[]): fc.Arbitrary<Mutation> {
   const anyPosition = fc.nat();
-  const trickyString = fc.constantFrom(...ODD_TEXTS);
+  const trickyString = fc.constantFrom(...TRICKY_STRINGS);
   const insert = fc.oneof(
     trickyString,
     fc.string({ unit: 'binary', maxLength: 6 }),
@@ -79,17 +79,20 @@ export function textChanges(others: readonly string[]): fc.Arbitrary<Mutation> {
 }
 
 /** Generates genuine strings with one to three of these changes. Some results may still be genuine. */
-export function mutantsOf(genuine: readonly string[]): fc.Arbitrary<string> {
+export function arbitraryMutants(genuine: readonly string[]): fc.Arbitrary<string> {
   return fc
-    .tuple(fc.constantFrom(...genuine), fc.array(textChanges(genuine), { minLength: 1, maxLength: 3 }))
+    .tuple(
+      fc.constantFrom(...genuine),
+      fc.array(arbitraryTextMutation(genuine), { minLength: 1, maxLength: 3 }),
+    )
     .map(([text, changes]) => changes.reduce((current, change) => change(current), text));
 }
 
 /** Generates arbitrary JSON, including values that programs tend to confuse. */
-export function anyJson(): fc.Arbitrary<unknown> {
+export function arbitraryJson(): fc.Arbitrary<unknown> {
   return fc.oneof(
     fc.jsonValue(),
-    fc.constantFrom<unknown>(...ODD_TEXTS, 0, -1, 1, 2 ** 53, 1e308, true, null, [], {}),
+    fc.constantFrom<unknown>(...TRICKY_STRINGS, 0, -1, 1, 2 ** 53, 1e308, true, null, [], {}),
   );
 }
 
@@ -126,10 +129,10 @@ export function assertMutantsRefused(
   runs = 2500,
 ): Promise<void> {
   const refusal = { codes: ['unauthorized'], secrets: genuine };
-  const property = fc.asyncProperty(mutantsOf(genuine), async (token) => {
+  const property = fc.asyncProperty(arbitraryMutants(genuine), async (token) => {
     if (!genuine.includes(token)) await assertRefused(() => use(token), refusal);
   });
-  return fc.assert(property, fuzzRuns(runs));
+  return fc.assert(property, getFuzzOptions(runs));
 }
 
 /** Asserts that `text` contains no part of any secret. */

@@ -13,6 +13,6 @@ const SAMPLE_FRACTION = 1 / 20;
  * @param total a whole number
  * @param minimum the smallest sample that still covers each kind of case
  */
-export function generatedCases(total: number, minimum = 0): number {
+export function getCaseCount(total: number, minimum = 0): number {
   return isSoakTest ? total : Math.min(total, Math.max(minimum, Math.ceil(total * SAMPLE_FRACTION)));
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { findOnPath, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import { findOnPath, getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
 
 /** Returns the reason to skip tests that build Go programs, or false if they can run. */
 export function skipWithoutGo(): false | string {
@@ -18,7 +18,7 @@ export function skipWithoutGo(): false | string {
 export async function buildGo(dir: string, main = '.'): Promise<string> {
   const name = path.basename(dir);
   const folder = `go-${name}-${await hashSources(dir)}-${process.platform}-${process.arch}`;
-  const target = path.join(toolsCache(process.env), folder);
+  const target = path.join(getToolsCacheDir(process.env), folder);
   // The runner kills a test file that stays silent for minutes.
   using _progress = setInterval(() => console.error(`colonnade: still building ${name}`), 60_000);
   await installOnce(target, (partial) => compile(dir, main, path.join(partial, name)));

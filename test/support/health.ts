@@ -9,7 +9,7 @@ import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
 /** Helpers for reading a pillar-api's health as an admin and Prometheus see it. */
-export function watchHealth(url: string, token: string) {
+export function createHealthClient(url: string, token: string) {
   const get = (route: string) => fetch(url + route, { headers: { authorization: `Bearer ${token}` } });
   const fetchReport = async (): Promise<HealthReport> => {
     const response = await get('/health');
@@ -68,7 +68,7 @@ export async function startHealthApi(bus: RealBus, env: Readonly<Record<string, 
   );
   const resources = startup.move();
   return {
-    ...watchHealth(api.url, token),
+    ...createHealthClient(api.url, token),
     api,
     token,
     [Symbol.asyncDispose]: () => resources.disposeAsync(),

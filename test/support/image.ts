@@ -7,7 +7,7 @@ import { tempDir } from './temp.ts';
 const run = promisify(execFile);
 const checkout = path.join(import.meta.dirname, '..', '..');
 
-export type Container = {
+export type ContainerOptions = {
   /** Defaults to the image's CMD. */
   command?: readonly string[];
   /** `UID:GID`. Defaults to the image's USER. */
@@ -17,7 +17,7 @@ export type Container = {
   mounts?: Readonly<Record<string, string>>;
 };
 
-export type Image = AsyncDisposable & {
+export type ContainerImage = AsyncDisposable & {
   root: string;
   /** The image's WORKDIR. */
   workdir: string;
@@ -25,7 +25,7 @@ export type Image = AsyncDisposable & {
    * Returns a command for `startChild` or `execFile` that runs a container with a read-only root, an empty temporary
    * folder and the host's network.
    */
-  container(container?: Container): { command: string; args: string[] };
+  container(container?: ContainerOptions): { command: string; args: string[] };
 };
 
 /** Returns the reason to skip tests that run containers, or false if they can run. */
@@ -51,7 +51,7 @@ exec chroot --userspec="$user" --groups= "$root" env -i -C "$workdir" PATH=/usr/
  * libraries stand in for the Debian base, and its Node.js for the one from the first stage.
  * @throws Error if a step fails or uses an unsupported instruction
  */
-export async function buildImage(): Promise<Image> {
+export async function buildImage(): Promise<ContainerImage> {
   await using startup = new AsyncDisposableStack();
   const dir = startup.use(await tempDir('image')).path;
   const root = path.join(dir, 'root');

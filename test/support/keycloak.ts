@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findOnPath, runCommand, startChild } from '@colonnade/embedded/servers';
-import { freePort } from './free-port.ts';
+import { findFreePort } from './free-port.ts';
 import { waitFor } from './wait-for.ts';
 
 const VERSION = '26.4.7';
@@ -10,7 +10,7 @@ const VERSION = '26.4.7';
 export const KEYCLOAK_CLAIMS = { scopes: ['openid', 'profile'], name_claim: 'preferred_username' };
 
 /** The reason to skip tests that need Keycloak, or false if they can run. */
-export const withoutKeycloak = findOnPath('mvn', process.env).length === 0 && 'there is no mvn on PATH';
+export const skipWithoutKeycloak = findOnPath('mvn', process.env).length === 0 && 'there is no mvn on PATH';
 
 /** Starts Keycloak in a folder, with a client that requires PKCE and the user `ann` in the group `admins`. */
 export async function startKeycloak(
@@ -60,7 +60,7 @@ export async function startKeycloak(
   };
   await mkdir(path.join(home, 'data', 'import'), { recursive: true });
   await writeFile(path.join(home, 'data', 'import', 'test-realm.json'), JSON.stringify(realm));
-  const port = await freePort();
+  const port = await findFreePort();
   owner.use(
     await startChild({
       command: path.join(home, 'bin', 'kc.sh'),

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { type Child, startChild } from '@colonnade/embedded/servers';
 import { parseValue, type Value } from '@colonnade/value';
 import { findKube } from './find-kube.ts';
-import { freePort } from './free-port.ts';
+import { findFreePort } from './free-port.ts';
 import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
@@ -49,7 +49,7 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
   const programs = await findKube();
   await using startup = new AsyncDisposableStack();
   const dir = startup.use(await tempDir('kube')).path;
-  const [etcdPort, peerPort, port] = [await freePort(), await freePort(), await freePort()];
+  const [etcdPort, peerPort, port] = [await findFreePort(), await findFreePort(), await findFreePort()];
   startup.use(await startEtcd(programs.etcd, dir, etcdPort, peerPort));
   const auditLog = path.join(dir, 'audit.log');
   const args = await prepareApiserverFlags(dir, etcdPort, port, auditLog, options);

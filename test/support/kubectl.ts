@@ -10,10 +10,14 @@ import type { Kube } from './kube.ts';
  * Runs a shell script, by default in the repository. Returns its combined stdout and stderr, and throws if a command
  * fails.
  */
-export type Shell = (script: string, cwd?: string) => Promise<string>;
+export type KubectlShell = (script: string, cwd?: string) => Promise<string>;
 
 /** Returns a shell whose `kubectl` is an administrator of the test's API server, and knows no other cluster. */
-export async function kubectlFor({ url, ca, dir }: Pick<Kube, 'url' | 'ca' | 'dir'>): Promise<Shell> {
+export async function createKubectlShell({
+  url,
+  ca,
+  dir,
+}: Pick<Kube, 'url' | 'ca' | 'dir'>): Promise<KubectlShell> {
   const HOME = await mkdtemp(path.join(dir, 'kubectl-'));
   const cluster = { server: url, 'certificate-authority-data': Buffer.from(ca).toString('base64') };
   const KUBECONFIG = await writeKubeconfig(HOME, cluster, { token: 'admin-token' });

@@ -37,12 +37,12 @@ export async function mongoForTests(): Promise<TestMongo> {
   const replicaSet = await startReplicaSet();
   return {
     url: replicaSet.url,
-    freshDatabase: nameDatabase,
+    freshDatabase: generateDatabaseName,
     [Symbol.asyncDispose]: replicaSet[Symbol.asyncDispose],
   };
 }
 
-export function nameDatabase(): string {
+export function generateDatabaseName(): string {
   return `colonnade_${randomBytes(6).toString('hex')}`;
 }
 
@@ -58,7 +58,7 @@ function useSharedMongo(connectionString: string): TestMongo {
     url: `${scheme}${rest}`,
     ...account,
     freshDatabase: () => {
-      const name = nameDatabase();
+      const name = generateDatabaseName();
       names.push(name);
       return name;
     },
@@ -70,7 +70,7 @@ function useSharedMongo(connectionString: string): TestMongo {
 }
 
 /** Returns the settings that point the services at this test's database. */
-export function storeEnv(mongo: { url: string; user?: string; password?: string }, database: string) {
+export function buildStoreEnv(mongo: { url: string; user?: string; password?: string }, database: string) {
   const [hosts, options = ''] = mongo.url.split('/?');
   return {
     STORE_URL: `${hosts?.replace(/\/$/u, '')}/${database}?${options}`,

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { NatsServer } from '@colonnade/embedded/servers';
-import { freePort } from './free-port.ts';
-import { natsForTests } from './servers.ts';
+import { findFreePort } from './free-port.ts';
+import { startTestNats } from './servers.ts';
 import { waitFor } from './wait-for.ts';
 
 export type NatsCluster = AsyncDisposable & {
@@ -24,7 +24,7 @@ const NAME = 'nats';
 export async function startNatsCluster(configText: string, advertise = true): Promise<NatsCluster> {
   const routePorts: number[] = [];
   while (routePorts.length < SERVERS) {
-    const port = await freePort();
+    const port = await findFreePort();
     if (!routePorts.includes(port)) routePorts.push(port);
   }
   const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`).join(', ');
@@ -36,7 +36,7 @@ export async function startNatsCluster(configText: string, advertise = true): Pr
       `server_name: "${NAME}-${index}"`,
       `cluster { name: "${NAME}", listen: "127.0.0.1:${port}", routes: [${routes}], no_advertise: ${!advertise} }\n`,
     ];
-    servers.push(startup.use(await natsForTests({ configText: configLines.join('\n') })));
+    servers.push(startup.use(await startTestNats({ configText: configLines.join('\n') })));
   }
   const knowsLeader = async ({ logFile }: NatsServer) =>
     /new (?:JetStream cluster )?metadata leader/u.test(await readFile(logFile, 'utf8'));

@@ -1,18 +1,18 @@
 import { randomUUID, sign } from 'node:crypto';
 import { nkeys } from '@nats-io/transport-node';
-import { openSeed } from '../../packages/bus/src/nkey.ts';
+import { deriveKeysFromSeed } from '../../packages/bus/src/nkey.ts';
 
 type Allowed = { allow: readonly string[] };
-export type Permissions = { publish: Allowed; subscribe: Allowed };
+export type NatsUserPermissions = { publish: Allowed; subscribe: Allowed };
 
 export type NatsOperator = {
   /** Puts a server into operator mode, with one account besides the system's. */
   configText: string;
   /** Returns the text of a `.creds` file. Without permissions, the user may do anything in the account. */
-  issueCreds(name: string, permissions?: Permissions): string;
+  issueCreds(name: string, permissions?: NatsUserPermissions): string;
 };
 
-type Key = ReturnType<typeof openSeed> & { seed: string };
+type Key = ReturnType<typeof deriveKeysFromSeed> & { seed: string };
 
 const UNLIMITED = { subs: -1, data: -1, payload: -1 };
 
@@ -43,7 +43,7 @@ resolver_preload {
 
 function toKey(pair: { getSeed(): Uint8Array }): Key {
   const seed = Buffer.from(pair.getSeed()).toString();
-  return { seed, ...openSeed(seed) };
+  return { seed, ...deriveKeysFromSeed(seed) };
 }
 
 function issueJwt(issuer: Key, subject: Key, name: string, claims: object): string {

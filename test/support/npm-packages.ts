@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import path from 'node:path';
-import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
 
 /**
  * Installs npm packages into the tools cache, once. This is for tools that don't belong in the workspace, such as those
@@ -9,7 +9,7 @@ import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers
  */
 export async function ensureNpmPackages(name: string, pins: readonly string[]): Promise<string> {
   const target = path.join(
-    toolsCache(process.env),
+    getToolsCacheDir(process.env),
     `npm-${name}-${hash('sha256', pins.join()).slice(0, 16)}`,
   );
   await installOnce(target, async (partial) => {

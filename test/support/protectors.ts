@@ -9,19 +9,19 @@ import { promisify } from 'node:util';
 import { startChild } from '@colonnade/embedded/servers';
 import { waitFor } from './wait-for.ts';
 
-export const RECIPES = path.join(import.meta.dirname, '..', '..', 'infra', 'root-key');
+export const ROOT_KEY_RECIPES_DIR = path.join(import.meta.dirname, '..', '..', 'infra', 'root-key');
 
 /** Runs a shell script in a folder, and returns its output. */
-export async function shIn(dir: string, script: string): Promise<string> {
+export async function runShellIn(dir: string, script: string): Promise<string> {
   return (await promisify(execFile)('sh', ['-ec', script], { cwd: dir })).stdout.trim();
 }
 
 /** Writes a recovery key. @returns its public key */
-export const makeRecoveryKey = (file: string): Promise<string> =>
-  shIn(path.dirname(file), `age-keygen -o '${file}'; age-keygen -y '${file}'`);
+export const createRecoveryKey = (file: string): Promise<string> =>
+  runShellIn(path.dirname(file), `age-keygen -o '${file}'; age-keygen -y '${file}'`);
 
 /** Returns the arguments for a swtpm that listens on `DIR/socket`. */
-export const swtpmArguments = (dir: string): string[] => [
+export const buildSwtpmArgs = (dir: string): string[] => [
   'socket',
   '--tpm2',
   `--tpmstate=dir=${dir}`,
@@ -31,12 +31,12 @@ export const swtpmArguments = (dir: string): string[] => [
 ];
 
 /** Makes systemd use the swtpm in `dir` instead of the machine's TPM. */
-export const tpmVariable = (dir: string): string => `SYSTEMD_TPM2_DEVICE=swtpm:path=${dir}/socket`;
+export const formatTpmVariable = (dir: string): string => `SYSTEMD_TPM2_DEVICE=swtpm:path=${dir}/socket`;
 
 /** Starts a software TPM in a new folder. */
 export async function startSwtpm(dir: string): Promise<AsyncDisposable> {
   await mkdir(dir);
-  const tpm = await startChild({ command: 'swtpm', args: swtpmArguments(dir), logFile: `${dir}.log` });
+  const tpm = await startChild({ command: 'swtpm', args: buildSwtpmArgs(dir), logFile: `${dir}.log` });
   await waitFor('swtpm', async () => existsSync(`${dir}/socket.ctrl`) && existsSync(`${dir}/socket`));
   return tpm;
 }
@@ -68,7 +68,7 @@ export async function changeSecureBootState(dir: string): Promise<void> {
  * `DIR/public.pem`.
  * @returns the variables for `pkcs11.sh`
  */
-export async function makeSoftHsm(dir: string): Promise<Record<string, string>> {
+export async function createSoftHsm(dir: string): Promise<Record<string, string>> {
   const env = {
     SOFTHSM2_CONF: path.join(dir, 'softhsm.conf'),
     PKCS11_MODULE: '/usr/lib/softhsm/libsofthsm2.so',
@@ -77,9 +77,9 @@ export async function makeSoftHsm(dir: string): Promise<Record<string, string>> 
   };
   await writeFile(env.SOFTHSM2_CONF, `directories.tokendir = ${dir}/tokens\n`);
   const tool = `pkcs11-tool --module ${env.PKCS11_MODULE} --token-label colonnade --id 01`;
-  await shIn(
+  await runShellIn(
     dir,
-    `${exportsOf(env)} mkdir tokens; echo 123456 >pin
+    `${formatShellExports(env)} mkdir tokens; echo 123456 >pin
 softhsm2-util --init-token --free --label colonnade --pin 123456 --so-pin 654321
 ${tool} --login --pin 123456 --keypairgen --key-type rsa:2048 --usage-decrypt
 ${tool} --read-object --type pubkey | openssl pkey -pubin -inform DER -out public.pem`,
@@ -87,7 +87,7 @@ ${tool} --read-object --type pubkey | openssl pkey -pubin -inform DER -out publi
   return env;
 }
 
-export const exportsOf = (env: Record<string, string>): string =>
+export const formatShellExports = (env: Record<string, string>): string =>
   Object.entries(env)
     .map(([name, value]) => `export ${name}='${value}';`)
     .join(' ');

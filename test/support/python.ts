@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, realpath, rename, rm, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { findOnPath, toolsCache } from '@colonnade/embedded/servers';
+import { findOnPath, getToolsCacheDir } from '@colonnade/embedded/servers';
 import { installFromConda } from './conda.ts';
 import { withLock } from './lock.ts';
 import { skipWithoutPrograms } from './programs.ts';
@@ -91,7 +91,7 @@ export async function ensureVenv(
   const requirements = salt !== undefined && python.version.startsWith('3.10.') ? [salt] : pins;
   const identity = JSON.stringify([python.version, [...requirements].sort()]);
   const hash = createHash('sha256').update(identity).digest('hex').slice(0, 16);
-  const cache = toolsCache(process.env);
+  const cache = getToolsCacheDir(process.env);
   const link = path.join(cache, `venv-${name}-${hash}`);
   await mkdir(cache, { recursive: true });
   while (!existsSync(link)) {

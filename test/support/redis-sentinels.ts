@@ -8,10 +8,10 @@ import {
   startChild,
   startRedis,
   superviseServer,
-  waitReady,
+  waitUntilReady,
 } from '@colonnade/embedded/servers';
-import { freePort } from './free-port.ts';
-import { findForTests } from './servers.ts';
+import { findFreePort } from './free-port.ts';
+import { findTestServer } from './servers.ts';
 import { waitFor } from './wait-for.ts';
 
 type Sentinel = RunningServer & { host: string; port: number };
@@ -32,7 +32,7 @@ export async function startRedisWithSentinels(
   dir: string,
   aclUsers: readonly string[],
 ): Promise<RedisWithSentinels> {
-  const { path: binary } = await findForTests('redis');
+  const { path: binary } = await findTestServer('redis');
   const password = randomBytes(12).toString('hex');
   await using startup = new AsyncDisposableStack();
   const servers: RedisServer[] = [];
@@ -82,7 +82,7 @@ function readReplicaDirective(dir: string, first: RedisServer | undefined): stri
 
 async function startSentinel(binary: string, dir: string, primary: RedisServer): Promise<Sentinel> {
   await mkdir(dir);
-  const port = await freePort();
+  const port = await findFreePort();
   const [file, logFile] = [path.join(dir, 'sentinel.conf'), path.join(dir, 'sentinel.log')];
   const lines = [
     ...[`port ${port}`, `bind ${HOST}`, `dir ${dir}`, `requirepass ${primary.adminPassword}`],
@@ -98,7 +98,7 @@ async function startSentinel(binary: string, dir: string, primary: RedisServer):
     const child = await startChild({ command: binary, args: [file, '--sentinel'], logFile });
     const isReady = async () =>
       (await readFile(logFile, 'utf8')).includes('+monitor', logOffset) || undefined;
-    await waitReady('Sentinel', child, logFile, isReady);
+    await waitUntilReady('Sentinel', child, logFile, isReady);
     return child;
   };
   return Object.assign(superviseServer(await launch(), logFile, launch), { host: HOST, port });

@@ -8,11 +8,11 @@ import {
   type RunningServer,
   startChild,
   superviseServer,
-  waitReady,
+  waitUntilReady,
 } from '@colonnade/embedded/servers';
 import { MongoClient } from 'mongodb';
 import { installFromConda } from './conda.ts';
-import { freePort } from './free-port.ts';
+import { findFreePort } from './free-port.ts';
 import { isSoakTest } from './generated-cases.ts';
 import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
@@ -89,7 +89,7 @@ export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<
       const dir = path.join(root, number);
       await mkdir(dir);
       return startup.use(
-        await startMember({ ...options, program, dir, port: await freePort(), alone: isSoleMember }),
+        await startMember({ ...options, program, dir, port: await findFreePort(), alone: isSoleMember }),
       );
     }),
   );
@@ -129,7 +129,7 @@ async function startProcess(launch: LaunchOptions, logFile: string) {
     (await text(createReadStream(logFile, { start: logOffset }))).includes('"Waiting for connections"')
       ? true
       : undefined;
-  await waitReady('mongod', child, logFile, isReady, { limitMs: START_TIMEOUT_MS });
+  await waitUntilReady('mongod', child, logFile, isReady, { limitMs: START_TIMEOUT_MS });
   return child;
 }
 

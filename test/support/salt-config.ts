@@ -14,7 +14,7 @@ export type SaltConfig = {
 };
 
 /** Writes the configuration, secret files, states and pillars for one master and its minion. */
-export async function writeConfig({ options, dir, config, ports }: SaltConfig): Promise<void> {
+export async function writeSaltConfig({ options, dir, config, ports }: SaltConfig): Promise<void> {
   const [publishPort, returnPort] = ports;
   const secretFile = (name: string) => path.join(dir, 'secrets', name);
   for (const [name, text] of Object.entries(options.secrets))

@@ -5,9 +5,9 @@ import { connect } from 'node:net';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { type Child, startChild } from '@colonnade/embedded/servers';
-import { freePort } from './free-port.ts';
+import { findFreePort } from './free-port.ts';
 import { ensureVenv, readRequirements } from './python.ts';
-import { writeConfig } from './salt-config.ts';
+import { writeSaltConfig } from './salt-config.ts';
 import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
@@ -87,11 +87,11 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
     config: path.join(dir, 'etc'),
     lib: path.join(dir, 'lib'),
     packages: path.join(dir, 'packages'),
-    ports: [await freePort(), await freePort()],
+    ports: [await findFreePort(), await findFreePort()],
   };
-  await copyLibrary(layout.lib);
+  await copyRedisLibrary(layout.lib);
   const moduleFile = await installModule(options, python, dir, layout.packages);
-  await writeConfig({ options, dir, ...layout });
+  await writeSaltConfig({ options, dir, ...layout });
   let master = await startMaster(dir, layout, true);
   startup.defer(() => killProcessGroup(master));
   for (const id of [options.minion, options.otherMinion]) {
@@ -135,7 +135,7 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
 }
 
 /** Copies the redis package to `lib`. It is kept out of Salt's own environment so that a test can remove it. */
-export async function copyLibrary(lib: string): Promise<void> {
+export async function copyRedisLibrary(lib: string): Promise<void> {
   const python = await ensureVenv('redis', ['redis==8.1.0']);
   // Before Python 3.11.3, the library needs an extra dependency.
   const program = `

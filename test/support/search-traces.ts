@@ -30,14 +30,14 @@ function unicodeEscape(character: string): string {
 }
 
 /** Returns every trace of a secret in `bytes` as `<place>: <which secret>`, without repeating the secret itself. */
-export function findTraces(location: string, bytes: Buffer, secrets: readonly string[]): string[] {
+export function findSecretLeaks(location: string, bytes: Buffer, secrets: readonly string[]): string[] {
   return secrets.flatMap((secret, i) =>
     listEncodings(secret).some((form) => bytes.includes(form)) ? [`${location}: secret ${i}`] : [],
   );
 }
 
 /** Searches every file under a folder, skipping files and folders that disappear during the search. */
-export async function searchFolder(
+export async function scanFolderForSecrets(
   dir: string,
   secrets: readonly string[],
 ): Promise<{ files: number; traces: string[] }> {
@@ -53,7 +53,7 @@ export async function searchFolder(
     const bytes = await readFile(file).catch(() => undefined);
     if (bytes === undefined) continue;
     files += 1;
-    leaks.push(...findTraces(file, bytes, secrets));
+    leaks.push(...findSecretLeaks(file, bytes, secrets));
   }
   return { files, traces: leaks };
 }

@@ -1,12 +1,12 @@
 import path from 'node:path';
 import {
-  type FoundServer,
   findNatsServer,
   findRedisServer,
   type NatsOptions,
   type NatsServer,
   type RedisOptions,
   type RedisServer,
+  type ServerBinary,
   startNats,
   startRedis,
 } from '@colonnade/embedded/servers';
@@ -17,7 +17,7 @@ const finders = { nats: findNatsServer, redis: findRedisServer };
 export type ServerName = keyof typeof finders;
 
 /** Finds a server's program, installing it if necessary and reporting that on stderr. */
-export async function findForTests(name: ServerName): Promise<FoundServer> {
+export async function findTestServer(name: ServerName): Promise<ServerBinary> {
   return await finders[name]({ report: (text) => console.error(text) });
 }
 
@@ -27,7 +27,7 @@ export async function findForTests(name: ServerName): Promise<FoundServer> {
  */
 export async function skipWithout(...names: readonly ServerName[]): Promise<false | string> {
   for (const name of names) {
-    const found = await findForTests(name).catch((error: Error) => error);
+    const found = await findTestServer(name).catch((error: Error) => error);
     if (found instanceof Error) return found.message;
   }
   return false;
@@ -35,10 +35,10 @@ export async function skipWithout(...names: readonly ServerName[]): Promise<fals
 
 /**
  * Starts a nats-server for one test, with a free port, a fresh store, and the given users and permissions. Disposing of
- * it removes the server and its files: `await using nats = await natsForTests({ configText })`.
+ * it removes the server and its files: `await using nats = await startTestNats({ configText })`.
  */
-export async function natsForTests(options: Pick<NatsOptions, 'configText'>): Promise<NatsServer> {
-  const { path: binary } = await findForTests('nats');
+export async function startTestNats(options: Pick<NatsOptions, 'configText'>): Promise<NatsServer> {
+  const { path: binary } = await findTestServer('nats');
   return await startInTempDir('nats', (dir) => startNats({ binary, dir, ...options }));
 }
 
@@ -46,10 +46,10 @@ export async function natsForTests(options: Pick<NatsOptions, 'configText'>): Pr
  * Starts a redis-server for one test, configured like the bridge, with a free port, an administrator and the given
  * users.
  */
-export async function redisForTests(
+export async function startTestRedis(
   options: Omit<RedisOptions, 'binary' | 'dir' | 'unixSocket'> & { unixSocket?: boolean } = {},
 ): Promise<RedisServer> {
-  const { path: binary } = await findForTests('redis');
+  const { path: binary } = await findTestServer('redis');
   const { unixSocket, ...rest } = options;
   return await startInTempDir('redis', (dir) => {
     const socket = unixSocket ? { unixSocket: path.join(dir, 'redis.sock') } : {};

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { createApiClient } from '@colonnade/embedded';
-import { programOf } from './bundles.ts';
+import { getProgramPath } from './bundles.ts';
 import type { TestStack } from './stack.ts';
 
 /** Provisions the stream for shared files, as an operator would. */
@@ -11,11 +11,11 @@ export async function provisionSharedFiles({ stack }: TestStack, mib: number): P
     NATS_NKEY_SEED_FILE: stack.secrets.busNkeyFiles.provisioner,
     SHARED_FILES_MAX_MIB: String(mib),
   };
-  await promisify(execFile)(process.execPath, [programOf('provision'), 'streams'], { env });
+  await promisify(execFile)(process.execPath, [getProgramPath('provision'), 'streams'], { env });
 }
 
 /** Enrolls a master and returns the token of its new identity. */
-export async function enrolMaster({ api, stack }: TestStack, master: string): Promise<string> {
+export async function enrollMaster({ api, stack }: TestStack, master: string): Promise<string> {
   const getToken = ({ value }: { value: unknown }) => (value as { token: string }).token;
   const enrollmentToken = getToken(await api.call('POST', `/masters/${master}/enrolments`, {}));
   return getToken(await createApiClient(stack.api.url, enrollmentToken).call('POST', '/identity/enrol'));

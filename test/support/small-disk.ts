@@ -19,7 +19,7 @@ export function skipWithoutMount(): false | string {
 }
 
 /** @throws Error if the system does not allow the mount */
-export async function smallDisk(megabytes: number): Promise<SmallDisk> {
+export async function mountSmallDisk(megabytes: number): Promise<SmallDisk> {
   const dir: TempDir = await tempDir('disk');
   const mountPoint = path.join(dir.path, 'mount');
   await mkdir(mountPoint);

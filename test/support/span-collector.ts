@@ -80,6 +80,6 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
   };
 }
 
-export function attributesOf({ attributes }: Span): Record<string, unknown> {
+export function getSpanAttributes({ attributes }: Span): Record<string, unknown> {
   return Object.fromEntries(attributes.map(({ key, value }) => [key, Object.values(value)[0]]));
 }

@@ -1,9 +1,9 @@
 import {
   type ApiClient,
-  admitMaster,
   type BridgeClient,
   connectBridge,
   createApiClient,
+  createMasterRedisUser,
   type MasterCredentials,
   registerMaster,
   type Stack,
@@ -23,7 +23,7 @@ export type TestStack = AsyncDisposable & {
 };
 
 /** Starts a full installation for one test file, in its own folder. */
-export async function stackForTests(
+export async function startTestStack(
   options: Pick<
     StackOptions,
     | 'mergers'
@@ -47,7 +47,7 @@ export async function stackForTests(
       api,
       async addMaster(id, envs = []) {
         const credentials = await registerMaster(api, id, envs);
-        await admitMaster(stack.redis, credentials);
+        await createMasterRedisUser(stack.redis, credentials);
         return credentials;
       },
       bridge: (credentials) =>
@@ -70,7 +70,7 @@ export async function stackForTests(
 }
 
 /** Helpers that write through the API as an operator would. Each returns the API's response. */
-export function writeEstate(api: ApiClient) {
+export function createEstateWriter(api: ApiClient) {
   const plain = (value: Value | undefined) => toPlain(value ?? null) as Record<string, unknown>;
   return {
     async collection(id: string, parentId?: string) {

@@ -2,13 +2,13 @@ import { execFileSync, spawn } from 'node:child_process';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
-export type Ended = { code: number; stdout: string; stderr: string };
+export type PipedResult = { code: number; stdout: string; stderr: string };
 /**
  * `output` is the terminal's output with CRLF converted to LF. `missed` counts the answers whose prompt never appeared.
  */
-export type TerminalEnded = { code: number; output: string; missed: number };
+export type TerminalResult = { code: number; output: string; missed: number };
 
-export type RunOptions = { env: NodeJS.ProcessEnv; cwd: string };
+export type CommandContext = { env: NodeJS.ProcessEnv; cwd: string };
 
 const TIMEOUT_MS = 180_000;
 
@@ -24,8 +24,8 @@ let python: string | undefined;
  */
 export async function runInPipe(
   argv: readonly [string, ...string[]],
-  { env, cwd, stdin = '' }: RunOptions & { stdin?: string },
-): Promise<Ended> {
+  { env, cwd, stdin = '' }: CommandContext & { stdin?: string },
+): Promise<PipedResult> {
   const [command, ...args] = argv;
   const child = spawn(command, args, { env, cwd, stdio: 'pipe', timeout: TIMEOUT_MS });
   // A command may exit without reading its input.
@@ -45,8 +45,8 @@ export async function runInPipe(
  */
 export async function runInTerminal(
   argv: readonly [string, ...string[]],
-  options: RunOptions & { columns?: number; steps?: readonly { expect: string; send: string }[] },
-): Promise<TerminalEnded> {
+  options: CommandContext & { columns?: number; steps?: readonly { expect: string; send: string }[] },
+): Promise<TerminalResult> {
   const { env, cwd, columns = 200, steps = [] } = options;
   const job = { argv, env, cwd, columns, steps, timeout_s: TIMEOUT_MS / 2000 };
   const script = path.join(import.meta.dirname, 'pseudo_terminal.py');
@@ -60,6 +60,6 @@ export async function runInTerminal(
     stdin: JSON.stringify(job),
   });
   if (stderr !== '') throw new Error(`the pseudo-terminal failed: ${stderr}`);
-  const { output, ...rest } = JSON.parse(stdout) as TerminalEnded;
+  const { output, ...rest } = JSON.parse(stdout) as TerminalResult;
   return { ...rest, output: output.replaceAll('\r\n', '\n') };
 }

@@ -5,18 +5,22 @@ import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { tempDir } from './temp.ts';
-import { type RunOptions, runInTerminal } from './terminal.ts';
+import { type CommandContext, runInTerminal } from './terminal.ts';
 
-export type Printed = { code: number; output: string };
-export type Run = (command: string) => Promise<Printed>;
+export type CommandOutput = { code: number; output: string };
+export type CommandRunner = (command: string) => Promise<CommandOutput>;
 
-export type Reader = RunOptions & {
+export type TranscriptOptions = CommandContext & {
   /** Only the blocks above this heading are run. */
   above?: string;
   /** Runs the script for a plain CLI call more cheaply than a new process on a real terminal would. */
-  forward?: (script: string, options: RunOptions, terminal: { columns: number }) => Promise<Printed>;
+  forward?: (
+    script: string,
+    options: CommandContext,
+    terminal: { columns: number },
+  ) => Promise<CommandOutput>;
   /** Lets a test run a command differently from how the page writes it. */
-  adapt?: (command: string, run: Run) => Promise<Printed>;
+  adapt?: (command: string, run: CommandRunner) => Promise<CommandOutput>;
 };
 
 const BLOCK = /^```(sh|console)\n(.*?)^```$/gmsu;
@@ -52,7 +56,7 @@ const normalize = (text: string) =>
   VARYING.reduce((current, [pattern, name]) => current.replace(pattern, name), text);
 
 /** In `expected`, `…` matches any text within a line, and a line with only `…` matches any number of lines. */
-export function isShown(expected: string, output: string): boolean {
+export function matchesTranscript(expected: string, output: string): boolean {
   const lines = normalize(expected).match(/.*\n/gu) ?? [];
   const pattern = lines.map((line) => {
     if (line === '…\n') return '(?:.*\\n)*';
@@ -64,7 +68,7 @@ export function isShown(expected: string, output: string): boolean {
 /**
  * Each command runs in its own terminal, so a file carries the variables, functions and working directory to the next.
  */
-function openTerminal({ env, cwd, forward }: Reader, stateFile: string): Run {
+function openTerminal({ env, cwd, forward }: TranscriptOptions, stateFile: string): CommandRunner {
   let lastCode = 0;
   const save = `trap '{ export -p; declare -f; printf "cd %q\\n" "$PWD"; } > "${stateFile}"' EXIT`;
   return async (command) => {
@@ -87,14 +91,14 @@ function openTerminal({ env, cwd, forward }: Reader, stateFile: string): Run {
  * and may fail only if the page shows its error or continues with `echo $?`.
  * With `COLONNADE_WRITE_PAGES=1`, output that differs is written into the page.
  */
-export async function followPage(page: string, options: Reader): Promise<void> {
+export async function runPageExamples(page: string, options: TranscriptOptions): Promise<void> {
   const file = path.join(import.meta.dirname, '..', '..', 'docs', page);
   const shouldUpdatePage = process.env.COLONNADE_WRITE_PAGES === '1';
   await using dir = await tempDir('page');
   const stateFile = path.join(dir.path, 'state');
   await writeFile(stateFile, '');
   const runInSession = openTerminal(options, stateFile);
-  const run: Run = (command) => options.adapt?.(command, runInSession) ?? runInSession(command);
+  const run: CommandRunner = (command) => options.adapt?.(command, runInSession) ?? runInSession(command);
 
   async function runSteps(block: string): Promise<string> {
     const steps = [...block.matchAll(STEP)];
@@ -104,13 +108,13 @@ export async function followPage(page: string, options: Reader): Promise<void> {
       const deadline =
         Date.now() + (!RETRIED_COMMANDS.test(command) ? 0 : shouldUpdatePage ? 3000 : RETRY_TIMEOUT_MS);
       let { code, output } = await run(command);
-      while (!isShown(expected, output) && Date.now() < deadline) {
+      while (!matchesTranscript(expected, output) && Date.now() < deadline) {
         await setTimeout(250);
         ({ code, output } = await run(command));
       }
-      const pageOutput = shouldUpdatePage && !isShown(expected, output) ? output : expected;
+      const pageOutput = shouldUpdatePage && !matchesTranscript(expected, output) ? output : expected;
       const message = `${page}: $ ${command}\nprinted, with exit code ${code}:\n${output}`;
-      assert.ok(isShown(pageOutput, output), `${message}\nThe page shows:\n${expected}`);
+      assert.ok(matchesTranscript(pageOutput, output), `${message}\nThe page shows:\n${expected}`);
       assert.ok(
         code === 0 || /^colonnade: /mu.test(pageOutput) || steps[index + 1]?.[1] === 'echo $?',
         message,

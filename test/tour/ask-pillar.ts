@@ -5,8 +5,8 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connectBridge, loadSecrets, type MasterCredentials } from '@colonnade/embedded';
-import { orderedText, type Value } from '@colonnade/value';
-import { messageOf } from './run-steps.ts';
+import { stringifyOrdered, type Value } from '@colonnade/value';
+import { getErrorMessage } from './run-steps.ts';
 
 const USAGE = "usage, in the tour's folder: ask-pillar MINION [--pillarenv ENVS] [--repeat]";
 const PAUSE_MS = 20;
@@ -23,7 +23,7 @@ async function main(): Promise<void> {
     const reply = await bridge.ask({ minionId, pillarenv: values.pillarenv });
     if (!reply.ok) throw new Error(`${reply.error.code}: ${reply.error.message}`);
     return Object.entries(reply.pillar as Record<string, Value>)
-      .map(([name, value]) => `${name.padEnd(19)} ${orderedText(value)}`)
+      .map(([name, value]) => `${name.padEnd(19)} ${stringifyOrdered(value)}`)
       .join('\n');
   };
   if (values.repeat) await repeat(requestPillar);
@@ -62,6 +62,6 @@ async function repeat(requestPillar: () => Promise<string>): Promise<void> {
 }
 
 await main().catch((error: unknown) => {
-  console.error(`ask-pillar: ${messageOf(error)}`);
+  console.error(`ask-pillar: ${getErrorMessage(error)}`);
   process.exitCode = 1;
 });

@@ -7,9 +7,9 @@ import { writeKubeconfig } from '../support/fake-webhook.ts';
 import { findKube } from '../support/find-kube.ts';
 import { type Kube, startKube } from '../support/kube.ts';
 import type { Narrator } from './narrator.ts';
-import { MissingProgram, messageOf } from './run-steps.ts';
+import { getErrorMessage, MissingProgram } from './run-steps.ts';
 
-export type Cluster = Kube & { kubectl: string; kubeconfig: string };
+export type TourCluster = Kube & { kubectl: string; kubeconfig: string };
 
 const MANIFESTS = path.join(import.meta.dirname, '../../infra/kubernetes/tls-rotator');
 
@@ -17,8 +17,10 @@ const MANIFESTS = path.join(import.meta.dirname, '../../infra/kubernetes/tls-rot
  * Starts a Kubernetes API server that knows the IngressTLS resource, and writes its kubeconfig to `dir`.
  * @returns the reason instead, if one of the programs for the TLS step can't be obtained
  */
-export async function startCluster(dir: string, narrator: Narrator): Promise<Cluster | MissingProgram> {
-  const kubectl = await findPrograms().catch((cause) => new MissingProgram(messageOf(cause), { cause }));
+export async function startCluster(dir: string, narrator: Narrator): Promise<TourCluster | MissingProgram> {
+  const kubectl = await findPrograms().catch(
+    (cause) => new MissingProgram(getErrorMessage(cause), { cause }),
+  );
   if (kubectl instanceof MissingProgram) {
     narrator.say(`The tour will skip its last step, which needs Kubernetes. ${kubectl.message}`);
     return kubectl;

@@ -2,24 +2,24 @@ import { appendFile, cp, mkdir, readFile, rename, symlink, writeFile } from 'nod
 import path from 'node:path';
 import { parseEnv } from 'node:util';
 import { createApiClient, SETTING_NAMES } from '@colonnade/embedded';
-import { freePort } from '@colonnade/embedded/servers';
+import { findFreePort } from '@colonnade/embedded/servers';
 import { toPlain } from '@colonnade/value';
 import { ensureBundle } from '../../scripts/bootstrap/bundle.mjs';
 import { writeKubeconfig } from '../support/fake-webhook.ts';
-import { type Cluster, startCluster } from './cluster.ts';
+import { startCluster, type TourCluster } from './cluster.ts';
 import type { Narrator } from './narrator.ts';
 import { MissingProgram } from './run-steps.ts';
-import { type Background, capture, createShell, type Shell } from './shell.ts';
+import { type BackgroundCommand, createShell, extractMatch, type TourShell } from './shell.ts';
 
-export type Installation = AsyncDisposable & {
+export type TourInstallation = AsyncDisposable & {
   dir: string;
   narrator: Narrator;
-  shell: Shell;
+  shell: TourShell;
   /** Reads a list from the API without printing anything, in order to wait for background work. */
   list<Item>(route: string): Promise<Item[]>;
-  cluster: Cluster | MissingProgram;
+  cluster: TourCluster | MissingProgram;
   /** The process of `colonnade start`. */
-  colonnade: Background;
+  colonnade: BackgroundCommand;
   consoleLink: string;
   /** Sourcing this file prepares a terminal for the tour's commands. */
   envFile: string;
@@ -29,7 +29,11 @@ const ROOT = path.join(import.meta.dirname, '../..');
 const SETTINGS = new Set<string>(Object.values(SETTING_NAMES).flat());
 
 /** Fills the empty folder `dir` with the example programs, and runs `colonnade start` in it. */
-export async function install(dir: string, narrator: Narrator, signal: AbortSignal): Promise<Installation> {
+export async function startTourInstallation(
+  dir: string,
+  narrator: Narrator,
+  signal: AbortSignal,
+): Promise<TourInstallation> {
   await using startup = new AsyncDisposableStack();
   narrator.heading('Setting up');
   narrator.say(`The tour runs in ${dir}, with a copy of the programs in docs/examples/tour.`);
@@ -57,7 +61,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
   narrator.say(
     'Now it starts a receiver for audit records and Colonnade itself, with sample data. The first three settings only shorten waiting times.',
   );
-  const port = await freePort();
+  const port = await findFreePort();
   await rename(
     await writeKubeconfig(dir, { server: `http://127.0.0.1:${port}` }),
     path.join(dir, 'webhook.kubeconfig'),
@@ -72,7 +76,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
     }),
   );
   const output = await colonnade.output();
-  narrator.output(capture(output, /^(Running: .*)$/mu));
+  narrator.output(extractMatch(output, /^(Running: .*)$/mu));
 
   const envFile = path.join(dir, 'tour.env');
   await cp(path.join(dir, 'data/cli.env'), envFile);
@@ -84,7 +88,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
 
   const token = await readFile(String(env.COLONNADE_TOKEN_FILE), 'utf8');
   const api = createApiClient(String(env.COLONNADE_URL), token.trim());
-  const consoleLink = capture(output, /(http:\S+\/console\/#\S+)/u).replace(/#[^?]*/u, '#/system');
+  const consoleLink = extractMatch(output, /(http:\S+\/console\/#\S+)/u).replace(/#[^?]*/u, '#/system');
   const resources = startup.move();
   return {
     dir,

@@ -2,17 +2,17 @@
 import { once } from 'node:events';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { findServers, NATS, REDIS } from '@colonnade/embedded/servers';
+import { findServers, NATS_SERVER_SPEC, REDIS_SERVER_SPEC } from '@colonnade/embedded/servers';
 import { tempDir } from '../support/temp.ts';
-import { type Installation, install } from './installation.ts';
+import { startTourInstallation, type TourInstallation } from './installation.ts';
 import { createNarrator } from './narrator.ts';
-import { hasFailed, messageOf, runSteps, summarize } from './run-steps.ts';
-import { audit } from './steps/audit.ts';
-import { certificates } from './steps/certificates.ts';
-import { events } from './steps/events.ts';
-import { hooks } from './steps/hooks.ts';
-import { keys } from './steps/keys.ts';
-import { pillars } from './steps/pillars.ts';
+import { formatSummary, getErrorMessage, hasFailed, runSteps } from './run-steps.ts';
+import { auditStep } from './steps/audit.ts';
+import { certificatesStep } from './steps/certificates.ts';
+import { eventsStep } from './steps/events.ts';
+import { hooksStep } from './steps/hooks.ts';
+import { keysStep } from './steps/keys.ts';
+import { pillarsStep } from './steps/pillars.ts';
 
 const USAGE = `npm run tour -- [options]
 
@@ -24,7 +24,7 @@ and checking its result. The last step needs openssl and micromamba, and is skip
 Exits with 0 if no step failed, 1 if one did, 2 for invalid options, and 130 if it was interrupted.
 `;
 
-const STEPS = [pillars, events, hooks, audit, keys, certificates];
+const STEPS = [pillarsStep, eventsStep, hooksStep, auditStep, keysStep, certificatesStep];
 const EXIT = { ok: 0, failed: 1, usage: 2, interrupted: 130 } as const;
 
 const narrator = createNarrator(process.stdout);
@@ -45,7 +45,7 @@ async function main(): Promise<number> {
   const dir = await tempDir('tour');
   const code = await runTour(dir.path, options.keep, stop.signal).catch((error: unknown) => {
     if (stop.signal.aborted) return EXIT.interrupted;
-    narrator.say(`The tour failed: ${messageOf(error)}`);
+    narrator.say(`The tour failed: ${getErrorMessage(error)}`);
     return EXIT.failed;
   });
   if (code === EXIT.failed)
@@ -59,7 +59,7 @@ function readOptions(): { keep: boolean; help: boolean } | undefined {
   try {
     return parseArgs({ options: { keep: flag, help: { ...flag, short: 'h' } } }).values;
   } catch (error) {
-    process.stderr.write(`${messageOf(error)}\n\n${USAGE}`);
+    process.stderr.write(`${getErrorMessage(error)}\n\n${USAGE}`);
     return undefined;
   }
 }
@@ -68,21 +68,21 @@ function readOptions(): { keep: boolean; help: boolean } | undefined {
 async function installServers(): Promise<boolean> {
   const report = (text: string) => console.error(`colonnade: ${text}`);
   try {
-    await findServers({ nats: NATS, redis: REDIS }, { report });
+    await findServers({ nats: NATS_SERVER_SPEC, redis: REDIS_SERVER_SPEC }, { report });
     return true;
   } catch (error) {
-    report(messageOf(error));
+    report(getErrorMessage(error));
     return false;
   }
 }
 
 async function runTour(dir: string, keep: boolean, signal: AbortSignal): Promise<number> {
-  await using installation = await install(dir, narrator, signal);
+  await using installation = await startTourInstallation(dir, narrator, signal);
   const outcomes = await runSteps(STEPS, installation, signal);
   if (!keep && !signal.aborted && !hasFailed(outcomes))
     narrator.say('To open the console or try your own commands, run "npm run tour -- --keep".');
   narrator.heading('Summary');
-  narrator.output(summarize(outcomes));
+  narrator.output(formatSummary(outcomes));
   if (signal.aborted) return EXIT.interrupted;
   if (hasFailed(outcomes)) return EXIT.failed;
   if (keep) await keepOpen(installation, signal);
@@ -90,7 +90,7 @@ async function runTour(dir: string, keep: boolean, signal: AbortSignal): Promise
 }
 
 async function keepOpen(
-  { consoleLink, envFile, colonnade }: Installation,
+  { consoleLink, envFile, colonnade }: TourInstallation,
   signal: AbortSignal,
 ): Promise<void> {
   const interrupted = once(signal, 'abort');

@@ -4,10 +4,10 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { tempDir } from '../support/temp.ts';
 import { createNarrator } from './narrator.ts';
-import { hasFailed, MissingProgram, runSteps, summarize } from './run-steps.ts';
-import { createShell, type Shell } from './shell.ts';
+import { formatSummary, hasFailed, MissingProgram, runSteps } from './run-steps.ts';
+import { createShell, type TourShell } from './shell.ts';
 
-type Run = (shell: Shell, stop: AbortController) => Promise<unknown>;
+type Run = (shell: TourShell, stop: AbortController) => Promise<unknown>;
 
 /** Runs a tour of three steps, with `run` as the second. */
 async function runTourWith(run: Run) {
@@ -38,7 +38,7 @@ for (const [name, run, reason] of FAILURES) {
     const { outcomes, results, printed } = await runTourWith(run);
     assert.deepEqual(results, ['shown', 'FAILED', 'not run']);
     assert.equal(hasFailed(outcomes), true);
-    assert.ok(summarize(outcomes).includes(reason), summarize(outcomes));
+    assert.ok(formatSummary(outcomes).includes(reason), formatSummary(outcomes));
     assert.doesNotMatch(printed, /echo last/u);
   });
 }
@@ -49,7 +49,7 @@ test('a missing program skips only its step, and the summary says what to instal
   );
   assert.deepEqual(results, ['shown', 'skipped', 'shown']);
   assert.equal(hasFailed(outcomes), false);
-  assert.match(summarize(outcomes), /^skipped +2\. step\n +Install etcd\.$/mu);
+  assert.match(formatSummary(outcomes), /^skipped +2\. step\n +Install etcd\.$/mu);
   assert.match(printed, /\$ .*echo last.*\n {2}last\n/u);
 });
 

@@ -1,8 +1,8 @@
 import type { Narrator } from './narrator.ts';
 
-export type Step<Context> = { title: string; run(context: Context): Promise<void> };
+export type TourStep<Context> = { title: string; run(context: Context): Promise<void> };
 
-export type Outcome = {
+export type StepOutcome = {
   title: string;
   result: 'shown' | 'skipped' | 'FAILED' | 'not run';
   reason?: string;
@@ -13,11 +13,11 @@ export class MissingProgram extends Error {}
 
 /** Runs the steps in order until one fails or `signal` is aborted. */
 export async function runSteps<Context extends { narrator: Narrator }>(
-  steps: readonly Step<Context>[],
+  steps: readonly TourStep<Context>[],
   context: Context,
   signal: AbortSignal,
-): Promise<Outcome[]> {
-  const outcomes: Outcome[] = [];
+): Promise<StepOutcome[]> {
+  const outcomes: StepOutcome[] = [];
   for (const [index, step] of steps.entries()) {
     const title = `${index + 1}. ${step.title}`;
     if (signal.aborted || hasFailed(outcomes)) {
@@ -29,7 +29,7 @@ export async function runSteps<Context extends { narrator: Narrator }>(
       await step.run(context);
       outcomes.push({ title, result: 'shown' });
     } catch (error) {
-      const reason = messageOf(error);
+      const reason = getErrorMessage(error);
       if (signal.aborted) outcomes.push({ title, result: 'not run', reason: 'interrupted' });
       else if (error instanceof MissingProgram) {
         context.narrator.say(`Skipped: ${reason}`);
@@ -40,11 +40,11 @@ export async function runSteps<Context extends { narrator: Narrator }>(
   return outcomes;
 }
 
-export function hasFailed(outcomes: readonly Outcome[]): boolean {
+export function hasFailed(outcomes: readonly StepOutcome[]): boolean {
   return outcomes.some(({ result }) => result === 'FAILED');
 }
 
-export function summarize(outcomes: readonly Outcome[]): string {
+export function formatSummary(outcomes: readonly StepOutcome[]): string {
   return outcomes
     .map(
       ({ title, result, reason }) =>
@@ -53,6 +53,6 @@ export function summarize(outcomes: readonly Outcome[]): string {
     .join('\n');
 }
 
-export function messageOf(error: unknown): string {
+export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

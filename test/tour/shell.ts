@@ -14,7 +14,7 @@ export type ShellOptions = {
   signal: AbortSignal;
 };
 
-export type Background = AsyncDisposable & {
+export type BackgroundCommand = AsyncDisposable & {
   exited: Child['exited'];
   /** Everything that the command has printed so far. */
   output(): Promise<string>;
@@ -23,7 +23,7 @@ export type Background = AsyncDisposable & {
 };
 
 /** Prints each command exactly as it runs it, followed by its output. */
-export type Shell = {
+export type TourShell = {
   /**
    * @returns the combined stdout and stderr
    * @throws Error unless the command exits with 0 and its output has everything in `expected`
@@ -32,7 +32,7 @@ export type Shell = {
   /** Like `run`, for a command that must fail. */
   refuse(command: string, ...expected: [Expected, ...Expected[]]): Promise<string>;
   /** Starts a command, and returns once its output has `ready`. @throws Error if it exits before then */
-  background(command: string, ready: Expected, env?: NodeJS.ProcessEnv): Promise<Background>;
+  background(command: string, ready: Expected, env?: NodeJS.ProcessEnv): Promise<BackgroundCommand>;
   /** Waits for work that a service does in the background. @throws Error if it takes too long */
   until(description: string, condition: () => Promise<boolean>, limitMs?: number): Promise<void>;
 };
@@ -45,7 +45,7 @@ const STOP_GRACE_MS = 30_000;
 /** The variable assignments in front of a command, which can't come after `exec`. */
 const ASSIGNMENTS = /^(?:\w+=\S*\s+(?:\\\s+)?)*/u;
 
-export async function createShell({ dir, env, narrator, signal }: ShellOptions): Promise<Shell> {
+export async function createShell({ dir, env, narrator, signal }: ShellOptions): Promise<TourShell> {
   const logs = path.join(dir, 'commands');
   await mkdir(logs);
   let count = 0;
@@ -58,7 +58,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     return { child, output: async () => stripVTControlCharacters(await readFile(logFile, 'utf8')) };
   };
 
-  const waitUntil: Shell['until'] = async (description, condition, limitMs = TIMEOUT_MS) => {
+  const waitUntil: TourShell['until'] = async (description, condition, limitMs = TIMEOUT_MS) => {
     await waitFor(description, async () => signal.aborted || (await condition()), { limitMs, everyMs: 100 });
     signal.throwIfAborted();
   };
@@ -78,7 +78,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     return text;
   };
 
-  const background: Shell['background'] = async (command, ready, childEnv = env) => {
+  const background: TourShell['background'] = async (command, ready, childEnv = env) => {
     narrator.command(`${command} &`);
     // Replace the shell, so that signals reach the program.
     const { child, output } = await launch(command.replace(ASSIGNMENTS, '$&exec '), childEnv);
@@ -113,7 +113,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
 }
 
 /** Returns the part of a command's output that the pattern's first group matches. */
-export function capture(output: string, pattern: RegExp): string {
+export function extractMatch(output: string, pattern: RegExp): string {
   const found = pattern.exec(output)?.[1];
   if (found === undefined) throw new Error(`the output lacks ${pattern}`);
   return found;

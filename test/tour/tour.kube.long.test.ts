@@ -9,7 +9,7 @@ import { skipWithoutKube } from '../support/find-kube.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { capture } from './shell.ts';
+import { extractMatch } from './shell.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 
@@ -81,7 +81,7 @@ test('the tour shows all six services, and --keep leaves them running until Ctrl
   const output = await tour.untilPrinted('deletes the folder');
   assert.deepEqual(parseStepResults(output), repeatShown(6), output);
 
-  const page = await fetch(capture(output, /^ {2}(http:\S+\?code=\w+)$/mu));
+  const page = await fetch(extractMatch(output, /^ {2}(http:\S+\?code=\w+)$/mu));
   assert.match(await page.text(), /<title>Colonnade/u);
   const commandPatterns = [
     /\$ (\. \/\S+tour\.env)/u,
@@ -91,7 +91,7 @@ test('the tour shows all six services, and --keep leaves them running until Ctrl
     /\$ (colonnade events receive.*)/u,
     /\$ (colonnade events dead.*)/u,
   ];
-  const script = commandPatterns.map((pattern) => capture(output, pattern)).join('\n');
+  const script = commandPatterns.map((pattern) => extractMatch(output, pattern)).join('\n');
   const { stdout } = await promisify(execFile)('/bin/sh', ['-ec', script], {
     env: { PATH: process.env.PATH },
   });
@@ -122,7 +122,7 @@ soakTest('Ctrl-C while Colonnade starts leaves nothing running', async () => {
 
 soakTest('a step that fails makes the tour exit with 1, stop everything and keep the logs', async () => {
   await using tour = await startTour(['--keep']);
-  const dir = capture(await tour.untilPrinted('colonnade start'), /runs in\s(\S+),/u);
+  const dir = extractMatch(await tour.untilPrinted('colonnade start'), /runs in\s(\S+),/u);
   await rm(path.join(dir, 'deploy.schema.json'));
   assert.deepEqual(await tour.untilGone(), { code: 1, left: [path.basename(dir)] });
   assert.deepEqual(parseStepResults(await tour.output()).slice(0, 2), ['FAILED', 'not run']);

@@ -10,7 +10,7 @@ import { waitFor } from '../support/wait-for.ts';
  * Requests a pillar over Redis. It keeps trying, because a new master's Redis user takes a moment to appear.
  * @param credentialsDir the folder from `master create --save`, named after the master
  */
-export async function askPillar(credentialsDir: string, port: number, minionId: string): Promise<Value> {
+export async function requestPillar(credentialsDir: string, port: number, minionId: string): Promise<Value> {
   const read = async (name: string) => (await readFile(path.join(credentialsDir, name), 'utf8')).trim();
   const master = path.basename(credentialsDir);
   const login = { username: masterRedisUser(master), password: await read('redis-password') };

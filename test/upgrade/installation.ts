@@ -1,21 +1,27 @@
 import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { publicKeysOf, type renderNatsConfig } from '@colonnade/bus';
-import type { mergerAclRules } from '@colonnade/contracts';
+import { getPublicKeys, type renderNatsConfig } from '@colonnade/bus';
+import type { buildMergerAclRules } from '@colonnade/contracts';
 import {
-  admitMaster,
   connectBridge,
   createApiClient,
+  createMasterRedisUser,
   type InstallationSecrets,
   loadSecrets,
   registerMaster,
 } from '@colonnade/embedded';
 import type { NatsServer } from '@colonnade/embedded/servers';
 import { createBalancer } from '../faults/cluster/balancer.ts';
-import { CHECKOUT, programIn, provision, SERVICES, startReplicas } from '../faults/cluster/replicas.ts';
-import type { Observed } from '../faults/system.ts';
-import { connectWitness, withWitness } from '../faults/witness.ts';
-import { natsForTests, redisForTests } from '../support/servers.ts';
+import {
+  provision,
+  REPO_ROOT,
+  resolveReleaseProgram,
+  SERVICES,
+  startReplicas,
+} from '../faults/cluster/replicas.ts';
+import type { ObservedSystem } from '../faults/system.ts';
+import { addObserverUser, connectNatsObserver } from '../faults/witness.ts';
+import { startTestNats, startTestRedis } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 /**
@@ -26,9 +32,11 @@ export async function startInstallation(
   owner: AsyncDisposableStack,
 ) {
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
-  const nats = owner.use(await natsForTests({ configText: await renderReleaseNatsConfig(release, secrets) }));
+  const nats = owner.use(
+    await startTestNats({ configText: await renderReleaseNatsConfig(release, secrets) }),
+  );
   const redis = owner.use(
-    await redisForTests({ aclUsers: [await renderReleaseMergerAcl(release, secrets)] }),
+    await startTestRedis({ aclUsers: [await renderReleaseMergerAcl(release, secrets)] }),
   );
   await provision(release, secrets, { NATS_URL: nats.url, EVENTS_MAX_MIB: '64', AUDIT_MAX_MIB: '256' });
   const links = path.join(dir, 'current');
@@ -37,7 +45,7 @@ export async function startInstallation(
   async function select(version: string): Promise<void> {
     await rm(links, { recursive: true, force: true });
     await mkdir(links);
-    for (const name of SERVICES) await symlink(programIn(version, name), program(name));
+    for (const name of SERVICES) await symlink(resolveReleaseProgram(version, name), program(name));
   }
   await select(release);
   // A busy machine must not look like a failed upgrade.
@@ -47,15 +55,15 @@ export async function startInstallation(
   const balancer = createBalancer(
     new Map(['pillar-api-1', 'pillar-api-2'].map((id) => [id, createClient(id)])),
   );
-  const system: Observed = {
+  const system: ObservedSystem = {
     auditLog,
     api: balancer,
     directApi: createClient('pillar-api-1'),
-    witness: owner.adopt(await connectWitness(nats.url), (connection) => connection.close()),
+    witness: owner.adopt(await connectNatsObserver(nats.url), (connection) => connection.close()),
     folders: ['logs', 'audit', 'hooks', 'kms'].map((name) => path.join(dir, name)),
     async addMaster(id) {
       const credentials = await registerMaster(system.directApi, id, []);
-      await admitMaster(redis, credentials);
+      await createMasterRedisUser(redis, credentials);
       const { redisUser: username, redisPassword: password, master, token } = credentials;
       return owner.use(
         connectBridge({ host: redis.host, port: redis.port, username, password, master, token }),
@@ -76,13 +84,13 @@ export async function startInstallation(
 async function upgradeNats(nats: NatsServer, secrets: InstallationSecrets): Promise<void> {
   await writeFile(
     path.join(path.dirname(nats.logFile), 'nats.conf'),
-    await renderReleaseNatsConfig(CHECKOUT, secrets),
+    await renderReleaseNatsConfig(REPO_ROOT, secrets),
   );
   await nats.kill('SIGHUP');
   const isReloaded = async () =>
     (await readFile(nats.logFile, 'utf8')).includes('Reloaded server configuration');
   await waitFor('NATS to load its new configuration', isReloaded);
-  await provision(CHECKOUT, secrets, { NATS_URL: nats.url });
+  await provision(REPO_ROOT, secrets, { NATS_URL: nats.url });
 }
 
 async function renderReleaseNatsConfig(root: string, secrets: InstallationSecrets): Promise<string> {
@@ -90,11 +98,11 @@ async function renderReleaseNatsConfig(root: string, secrets: InstallationSecret
     path.join(root, 'packages/bus/src/index.ts')
   );
   const options = { host: '127.0.0.1', port: -1, syncAlways: false, maxFileBytes: 4 * 1024 ** 3 };
-  return withWitness(bus.renderNatsConfig({ ...options, publicKeys: publicKeysOf(secrets.busNkeys) }));
+  return addObserverUser(bus.renderNatsConfig({ ...options, publicKeys: getPublicKeys(secrets.busNkeys) }));
 }
 
 async function renderReleaseMergerAcl(root: string, secrets: InstallationSecrets): Promise<string> {
-  const contracts: { mergerAclRules: typeof mergerAclRules } = await import(
+  const contracts: { mergerAclRules: typeof buildMergerAclRules } = await import(
     path.join(root, 'packages/contracts/src/index.ts')
   );
   return `user pillar-merger ${contracts.mergerAclRules(secrets.redisMergerPassword).join(' ')}`;

@@ -26,7 +26,7 @@ async function runUntilAction(
   lastAction: string,
 ): Promise<string[]> {
   const rules = path.join(root, 'services/tls-rotator/src/rules');
-  const { nextAction }: typeof Machine = await import(path.join(rules, 'node-machine.ts'));
+  const { chooseNextAction }: typeof Machine = await import(path.join(rules, 'node-machine.ts'));
   const { parseJournal }: typeof Facts = await import(path.join(rules, 'node-facts.ts'));
   const actions: string[] = [];
   while (actions.at(-1) !== lastAction) {
@@ -34,7 +34,7 @@ async function runUntilAction(
     const text = JSON.stringify(node.journal?.value);
     const journal = node.journal && parseJournal(text);
     assert.deepEqual(journal, text && JSON.parse(text));
-    const action = nextAction({ ...node.facts(), journal }, plan, node.probe());
+    const action = chooseNextAction({ ...node.facts(), journal }, plan, node.probe());
     node.apply(action);
     actions.push(action.do);
   }

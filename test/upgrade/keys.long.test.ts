@@ -1,4 +1,4 @@
-import { testKeys } from './keys.ts';
+import { testKeyCompatibility } from './keys.ts';
 import { LAST_RELEASE } from './release.ts';
 
-testKeys(LAST_RELEASE);
+testKeyCompatibility(LAST_RELEASE);

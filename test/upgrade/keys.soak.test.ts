@@ -1,5 +1,5 @@
-import { testKeys } from './keys.ts';
+import { testKeyCompatibility } from './keys.ts';
 import { RELEASES } from './release.ts';
 
-testKeys(RELEASES['0.3']);
-testKeys(RELEASES['0.4']);
+testKeyCompatibility(RELEASES['0.3']);
+testKeyCompatibility(RELEASES['0.4']);

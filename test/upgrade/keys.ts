@@ -7,14 +7,14 @@ import { test } from 'node:test';
 import type * as Contracts from '@colonnade/contracts';
 import type * as Seals from '@colonnade/contracts/bridge-seal';
 import * as deploy from '../../packages/deploy/src/index.ts';
-import { openRootKey } from '../../packages/deploy/src/root-key/keys.ts';
+import { loadRootKey } from '../../packages/deploy/src/root-key/keys.ts';
 import { createSealOpener, readBridgeKeys } from '../../services/pillar-merger/src/bridge/seals.ts';
 import { skipWithoutPrograms } from '../support/programs.ts';
-import { makeRecoveryKey, shIn } from '../support/protectors.ts';
+import { createRecoveryKey, runShellIn } from '../support/protectors.ts';
 import { tempDir } from '../support/temp.ts';
 import { installRelease } from './release.ts';
 
-export function testKeys(commit: string): void {
+export function testKeyCompatibility(commit: string): void {
   const importReleased = async <Module>(name: string): Promise<Module> => {
     const cli = path.join(await installRelease(commit), 'packages/cli/package.json');
     return await import(createRequire(cli).resolve(`@colonnade/${name}`));
@@ -26,7 +26,7 @@ export function testKeys(commit: string): void {
     const released = await importReleased<typeof Seals>('contracts/bridge-seal');
     const [file, privateKey] = [path.join(dir.path, 'bridge-key'), contracts.createBridgeKey()];
     await writeFile(file, privateKey, { mode: 0o600 });
-    const sender = await released.setUpSender(contracts.publicBridgeKey(privateKey, file), 'east');
+    const sender = await released.setUpSender(contracts.derivePublicBridgeKey(privateKey, file), 'east');
     const request = released.sealRequest(sender, 'the request');
 
     const open = createSealOpener({ keys: readBridgeKeys([file]), requireSealed: true, onPlain() {} });
@@ -50,15 +50,15 @@ export function testKeys(commit: string): void {
       });
     const released = await importReleased<typeof deploy>('deploy');
     const wrap = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
-    const root_key = { recovery: [await makeRecoveryKey(recovery)], wrap, unwrap: `${wrap} -d` };
+    const root_key = { recovery: [await createRecoveryKey(recovery)], wrap, unwrap: `${wrap} -d` };
     await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i' }));
     const key = open(released).secrets.rootKey();
     await writeFile(file, JSON.stringify({ hosts: ['a'], image: 'i', root_key }));
-    released.writeFiles(open(released, recovery), path.join(dir.path, 'released'));
+    released.writeDeploymentFiles(open(released, recovery), path.join(dir.path, 'released'));
     released.deletePlainKeys(open(released));
-    await shIn(dir.path, '[ ! -e secrets/root-key ]');
+    await runShellIn(dir.path, '[ ! -e secrets/root-key ]');
 
-    assert.equal(openRootKey(open(deploy), 'root-key'), key);
-    assert.equal(openRootKey(open(deploy, recovery), 'root-key'), key);
+    assert.equal(loadRootKey(open(deploy), 'root-key'), key);
+    assert.equal(loadRootKey(open(deploy, recovery), 'root-key'), key);
   });
 }

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { writeRelease } from '../../packages/deploy/src/release-files.ts';
 import { PACKAGE_ROOT } from '../../packages/service-kit/src/programs.ts';
-import { anchorsOf } from '../../scripts/checks/links.ts';
+import { listHeadingAnchors } from '../../scripts/checks/links.ts';
 import { tempDir } from '../support/temp.ts';
 import { RELEASES } from './release.ts';
 
@@ -25,7 +25,7 @@ function isValidLink(folder: string, link: string): boolean {
   const file = path.join(folder, page);
   if (!existsSync(file)) return false;
   const text = readFileSync(file, 'utf8');
-  if (anchor !== undefined && !anchorsOf(text).has(anchor)) return false;
+  if (anchor !== undefined && !listHeadingAnchors(text).has(anchor)) return false;
   if (!text.startsWith('This page has moved')) return true;
   return [...text.matchAll(/\]\((.+)\)/gu)].every(([, to = '']) => isValidLink(path.dirname(file), to));
 }

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
-import { assertProblem, plain, sendPlain, startWorld } from '../../services/pillar-api/test/support.ts';
+import {
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../services/pillar-api/test/support.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { installRelease, RELEASES } from './release.ts';
 
@@ -12,7 +17,7 @@ const main = path.join(release, 'services/pillar-api/src/main.ts');
 test('newer markers and operators wait for the upgrade, and release 0.3 fails on them', {
   timeout: 300_000,
 }, async () => {
-  await using world = await startWorld();
+  await using world = await startApiWorld();
   const rule = { not: { field: 'minion_id', op: 'glob', pattern: 'test-*' } };
   const pillar = { tgt_type: 'root', name: 'app', outline: { port: { '!remove': null } } };
   await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
@@ -26,7 +31,7 @@ test('newer markers and operators wait for the upgrade, and release 0.3 fails on
   for (const refused of [await setRule(), await sendPlain(world.admin, 'POST', '/pillars', pillar)]) {
     assertProblem(refused, 409, 'conflict');
     assert.match(
-      String(plain(refused).detail),
+      String(toPlainBody(refused).detail),
       /1 process of an earlier release cannot read .*: pillar-api/u,
     );
   }

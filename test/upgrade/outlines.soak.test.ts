@@ -11,7 +11,7 @@ import {
   toColonnadeError,
   zEnc,
 } from '@colonnade/contracts';
-import { fixedKeys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
+import { createFixedKeys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
 import { installRelease, RELEASES } from './release.ts';
 
@@ -20,7 +20,7 @@ import { installRelease, RELEASES } from './release.ts';
 const release = await installRelease(RELEASES['0.2']);
 const load = (file: string) => import(path.join(release, 'services', file));
 
-const keys = fixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
+const keys = createFixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
 const pillarKey = { tgtType: 'root', tgtId: ROOT_TGT_ID, pillarenv: 'base', name: 'db' } as const;
 const aad = pillarAad(pillarKey);
 const sealed = encodeTree(zEnc, sealValue(keys, aad, { '00000000000a': 'text' }));

@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
-import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
-import { CHECKOUT } from '../faults/cluster/replicas.ts';
+import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
+import { REPO_ROOT } from '../faults/cluster/replicas.ts';
 
 /** The commits of the releases from which an upgrade must work. */
 export const RELEASES = {
@@ -19,7 +19,7 @@ export const LAST_RELEASE = RELEASES['0.5'];
  * @throws Error if the commit is not in the history, or its packages cannot be installed
  */
 export async function installRelease(commit: string): Promise<string> {
-  const target = path.join(toolsCache(process.env), `release-${commit}`);
+  const target = path.join(getToolsCacheDir(process.env), `release-${commit}`);
   await installOnce(target, async (cwd) => {
     await unpackInto(cwd, commit);
     // The first CLI call installs the packages from the release's own lockfile.
@@ -30,14 +30,14 @@ export async function installRelease(commit: string): Promise<string> {
 
 /** Like `installRelease`, but much quicker because it installs no packages. That is enough for the Salt module. */
 export async function unpackRelease(commit: string): Promise<string> {
-  const target = path.join(toolsCache(process.env), `sources-${commit}`);
+  const target = path.join(getToolsCacheDir(process.env), `sources-${commit}`);
   await installOnce(target, (cwd) => unpackInto(cwd, commit));
   return target;
 }
 
 async function unpackInto(cwd: string, commit: string): Promise<void> {
   const archive = path.join(cwd, 'release.tar');
-  await runCommand('git', ['archive', '--output', archive, commit], { cwd: CHECKOUT }).catch((cause) => {
+  await runCommand('git', ['archive', '--output', archive, commit], { cwd: REPO_ROOT }).catch((cause) => {
     throw new Error(`This test needs a clone with commit ${commit}: git fetch --unshallow`, { cause });
   });
   await runCommand('tar', ['-xf', archive], { cwd });

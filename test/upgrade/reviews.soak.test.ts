@@ -4,22 +4,27 @@ import { test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
 import { copyStore, openMongoStore, openSqliteStore } from '@colonnade/estate-store';
 import {
-  ANY,
+  type ApiUser,
   acknowledge,
   apply,
   approve,
-  ask,
   assertRefused,
   createToken,
-  NEW,
-  ok,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
   propose,
-  type Row,
-  type User,
-  write,
+  sendAs,
+  sendOk,
+  writePillar,
 } from '../../services/pillar-api/test/reviewers.ts';
-import { assertProblem, plain, sendPlain, startWorld } from '../../services/pillar-api/test/support.ts';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
+import {
+  assertProblem,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from '../../services/pillar-api/test/support.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../support/mongo.ts';
 import { tempDir } from '../support/temp.ts';
 import { installRelease, RELEASES } from './release.ts';
 
@@ -51,7 +56,7 @@ for (const kind of ['SQLite', 'MongoDB'] as const) {
   }, async () => {
     await using mongo = kind === 'MongoDB' ? await mongoForTests() : undefined;
     const database = mongo?.freshDatabase() ?? '';
-    await using world = await startWorld({ env: mongo ? storeEnv(mongo, database) : {} });
+    await using world = await startApiWorld({ env: mongo ? buildStoreEnv(mongo, database) : {} });
     await using store = await (mongo
       ? openMongoStore({ ...mongo, database })
       : openSqliteStore({ path: world.storePath }));
@@ -68,7 +73,7 @@ for (const kind of ['SQLite', 'MongoDB'] as const) {
 
     const refused = await world.admin.send('PUT', '/review', { enabled: true });
     assertProblem(refused, 409, 'conflict');
-    assert.match(String(plain(refused).detail), /1 process of an earlier release .*: pillar-api/u);
+    assert.match(String(toPlainBody(refused).detail), /1 process of an earlier release .*: pillar-api/u);
     assert.equal(await store.hasReviews(), false);
 
     // Write to the store directly, as if the old process had been cut off from NATS and therefore not counted.
@@ -96,21 +101,26 @@ for (const kind of ['SQLite', 'MongoDB'] as const) {
 test("release 0.3's pillar-api and this one share tokens, protections and proposals", {
   timeout: 300_000,
 }, async () => {
-  await using world = await startWorld();
+  await using world = await startApiWorld();
   const main = path.join(await installRelease(RELEASES['0.3']), 'services/pillar-api/src/main.ts');
   const [old, current] = [(await world.startApi({}, main)).url, world.api.url];
-  const withUrl = (url: string, user: User) => ({ ...user, url });
+  const withUrl = (url: string, user: ApiUser) => ({ ...user, url });
   const root = { token: world.adminToken, url: old };
-  await ok(root, 'PUT /review', { enabled: true }, ANY);
+  await sendOk(root, 'PUT /review', { enabled: true }, IF_MATCH_ANY);
   const [lead, deputy] = [
     await createToken(root, 'lead', 'admin'),
     await createToken(root, 'deputy', 'viewer'),
   ];
   const editor = await createToken(root, 'editor', 'editor');
-  await ok(root, 'POST /collections', { id: 'prod', name: 'prod' });
-  await ok(root, 'POST /masters', { id: 'east' });
-  await ok(root, 'PUT /masters/east/minions/one', { collections: ['prod'] }, NEW);
-  await ok(root, 'PUT /protections/prod', { collection: 'prod', approvers: ['lead', 'deputy'] }, NEW);
+  await sendOk(root, 'POST /collections', { id: 'prod', name: 'prod' });
+  await sendOk(root, 'POST /masters', { id: 'east' });
+  await sendOk(root, 'PUT /masters/east/minions/one', { collections: ['prod'] }, IF_ABSENT);
+  await sendOk(
+    root,
+    'PUT /protections/prod',
+    { collection: 'prod', approvers: ['lead', 'deputy'] },
+    IF_ABSENT,
+  );
 
   for (const [proposing, approving, applying] of [
     [old, old, current],
@@ -120,7 +130,7 @@ test("release 0.3's pillar-api and this one share tokens, protections and propos
     [current, old, current],
     [current, current, old],
   ] as const) {
-    assert.equal((await write(withUrl(proposing, editor), 'prod')).status, 409);
+    assert.equal((await writePillar(withUrl(proposing, editor), 'prod')).status, 409);
     const id = await propose(withUrl(proposing, editor), 'prod');
     assertRefused(await apply(withUrl(applying, editor), id), 409, /needs 1 approval/u);
     assert.equal((await approve(withUrl(approving, lead), id)).status, 200);
@@ -131,19 +141,19 @@ test("release 0.3's pillar-api and this one share tokens, protections and propos
     [old, current],
     [current, old],
   ] as const) {
-    assert.equal((await write(withUrl(writing, lead), 'prod', '?emergency=true')).status, 201);
-    const [{ id } = {}] = (await ok(root, 'GET /proposals?state=overridden')).items as Row[];
+    assert.equal((await writePillar(withUrl(writing, lead), 'prod', '?emergency=true')).status, 201);
+    const [{ id } = {}] = (await sendOk(root, 'GET /proposals?state=overridden')).items as JsonRow[];
     assert.equal((await acknowledge(withUrl(acknowledging, lead), id)).status, 403);
     assert.equal((await acknowledge(withUrl(acknowledging, deputy), id)).status, 200);
-    assert.equal((await ask(withUrl(writing, lead), `GET /proposals/${id}`)).waiting, false);
+    assert.equal((await sendAs(withUrl(writing, lead), `GET /proposals/${id}`)).waiting, false);
   }
 
   // The old process accepts a self-approval and withdraws nothing when it deletes a token. The new one counts neither.
   const id = await propose(editor, 'prod');
   for (const user of [await createToken(lead, 'editor', 'editor'), deputy])
     assert.equal((await approve(user, id)).status, 200);
-  await ok(root, `DELETE /tokens/${deputy.id}`);
+  await sendOk(root, `DELETE /tokens/${deputy.id}`);
   assertRefused(await apply(withUrl(current, editor), id), 409, /needs 1 approval, and has 0/u);
-  await ok(root, `DELETE /tokens/${editor.id}`);
+  await sendOk(root, `DELETE /tokens/${editor.id}`);
   assertRefused(await apply(withUrl(current, lead), id), 403, /their token was deleted/u);
 });

@@ -1,11 +1,11 @@
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { checkRun } from '../faults/checks/check-run.ts';
-import { CHECKOUT, untilReady } from '../faults/cluster/replicas.ts';
-import { assertNoViolations, createHistory, type History } from '../faults/history.ts';
+import { REPO_ROOT, waitUntilReady } from '../faults/cluster/replicas.ts';
+import { assertNoViolations, createHistory, type RunHistory } from '../faults/history.ts';
 import { startClients } from '../faults/run.ts';
 import type { StoreKind } from '../faults/system.ts';
-import { canaryOf } from '../faults/workload/estate.ts';
+import { buildCanary } from '../faults/workload/estate.ts';
 import { skipWithoutGo } from '../support/go.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
@@ -14,7 +14,7 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { startInstallation } from './installation.ts';
 import { installRelease } from './release.ts';
-import { askDuring, generate, runTask, tour } from './tour.ts';
+import { exerciseApis, pollDuringHandover, runGeneration, runTask } from './tour.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
@@ -41,7 +41,7 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
     { dir, release, storeUrl },
     owner,
   );
-  const [history, canary] = [createHistory(), canaryOf(1)];
+  const [history, canary] = [createHistory(), buildCanary(1)];
   const clients = await startClients(system, history, {
     seed: 1,
     canary,
@@ -52,12 +52,12 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
   const bridge = await system.addMaster('m3');
   const exerciseServices = async () => {
     await runTask(system.directApi, bridge, 'm3');
-    await generate(system.directApi);
+    await runGeneration(system.directApi);
   };
   await exerciseServices();
   await upgradeNats();
   const directions = [
-    { version: CHECKOUT, order: [...replicas] },
+    { version: REPO_ROOT, order: [...replicas] },
     { version: release, order: [...replicas].reverse() },
   ];
   for (const { version, order } of directions) {
@@ -66,13 +66,17 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
       process.stderr.write(`starting ${id} from ${version}\n`);
       const replacing = balancer.without(id, async () => {
         await replica.restart();
-        await untilReady([...replicas.values()]);
+        await waitUntilReady([...replicas.values()]);
       });
-      await (replica.name === 'hook-runner' ? askDuring(replacing, system.directApi) : replacing);
+      await (replica.name === 'hook-runner' ? pollDuringHandover(replacing, system.directApi) : replacing);
       const apis = [clientOf('pillar-api-1'), clientOf('pillar-api-2')] as const;
-      await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), waitForLoad(history)]);
+      await Promise.all([
+        exerciseApis(apis[0], apis[1]),
+        exerciseApis(apis[1], apis[0]),
+        waitForLoad(history),
+      ]);
       // Exercise everything once both processes of a service have been replaced.
-      if (version === CHECKOUT && id.endsWith('-2')) await exerciseServices();
+      if (version === REPO_ROOT && id.endsWith('-2')) await exerciseServices();
     }
   }
   await exerciseServices();
@@ -82,7 +86,7 @@ async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<voi
 }
 
 /** Waits until the operators and masters have used the processes that are currently running. */
-async function waitForLoad(history: History): Promise<void> {
+async function waitForLoad(history: RunHistory): Promise<void> {
   const [operations, merges] = [history.operations.length + 8, history.merges.length + 8];
   const hasWorked = () => history.operations.length >= operations && history.merges.length >= merges;
   await waitFor('requests and merges', hasWorked, { limitMs: 60_000 }).finally(() =>
@@ -90,7 +94,7 @@ async function waitForLoad(history: History): Promise<void> {
   );
 }
 
-function assertNoFailure({ refusals, violations }: History): void {
+function assertNoFailure({ refusals, violations }: RunHistory): void {
   const refused = Array.from(refusals, ([kind, count]) => ({ kind, detail: `refusals: ${count}` }));
   assertNoViolations([...refused.filter(({ kind }) => !RACES.test(kind)), ...violations]);
 }

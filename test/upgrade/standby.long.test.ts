@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { PATIENT, prepareHosts } from '../../services/hook-runner/test/hosts.ts';
+import { LONG_WAIT, prepareHosts } from '../../services/hook-runner/test/hosts.ts';
 import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { installRelease, LAST_RELEASE, RELEASES } from './release.ts';
@@ -18,14 +18,14 @@ async function prepare(commit: string) {
     await waitFor(
       `${total} runs in the history`,
       async () => (await hosts.history()).length === total,
-      PATIENT,
+      LONG_WAIT,
     );
   };
   const waitForStandby = (value: string, host = 'b') =>
     waitFor(
       `the standby to have ${value}`,
       async () => (await hosts.onDisk(host, 'served-0')) === value,
-      PATIENT,
+      LONG_WAIT,
     );
   return { release, hosts, runHook, untilFollowed: waitForStandby };
 }

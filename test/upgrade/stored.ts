@@ -3,15 +3,15 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { type Clock, LINK, openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
+import { type Clock, LINK_CLAIM_PREFIX, openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
 import { type OidcIssuer, startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
-import { peopleOf, signInAs } from '../deploy/people.ts';
+import { buildPeopleConfig, signInAs } from '../deploy/people.ts';
 import { startAsUser } from '../newcomer/start-as-user.ts';
-import { cliProgram } from '../support/bundles.ts';
+import { getCliPath } from '../support/bundles.ts';
 import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { askPillar } from './ask-pillar.ts';
+import { requestPillar } from './ask-pillar.ts';
 import { installRelease, RELEASES } from './release.ts';
 
 /** `as_lead` and `as_master` run a command with an API token, and `as_ann` with the approver's sign-in. */
@@ -149,7 +149,7 @@ function addTests(commit: string): void {
 
   /** A minion gets both limits only if the `like` rule matches it and the default strategy merges them. */
   async function assertMerges({ redisPort }: { redisPort: number }, minion: string): Promise<void> {
-    const { limits } = Object(await askPillar(resolvePath('east'), redisPort, minion));
+    const { limits } = Object(await requestPillar(resolvePath('east'), redisPort, minion));
     assert.deepEqual({ ...limits }, { files: 'many', memory: 'much' });
   }
 
@@ -159,7 +159,7 @@ function addTests(commit: string): void {
     issuer = await startOidcIssuer('colonnade');
     await writeFile(
       resolvePath('sign-in.json'),
-      JSON.stringify({ url: 'http://127.0.0.1', people: peopleOf(issuer) }),
+      JSON.stringify({ url: 'http://127.0.0.1', people: buildPeopleConfig(issuer) }),
     );
     await using previous = await start(releasedCli);
     const run = (line: string) => previous.shell(`export XDG_CONFIG_HOME="$PWD/ann"; ${line}`);
@@ -193,14 +193,14 @@ function addTests(commit: string): void {
           events: [],
           by: 'test',
           atMs: Date.now(),
-          basis: { clock: beforeLink, dependsOn: [LINK + name], claims: [] },
+          basis: { clock: beforeLink, dependsOn: [LINK_CLAIM_PREFIX + name], claims: [] },
         });
       await assert.rejects(write('listen'), { reason: 'raced' });
       await write('db');
     });
 
   test('opens intact in this version, and the released CLI still works with it', async () => {
-    await using current = await start(cliProgram());
+    await using current = await start(getCliPath());
     assert.equal(await current.shell(readAll('colonnade')), storedData);
     await current.shell('colonnade plan estate --check; old health --json');
     if (isSince04) {

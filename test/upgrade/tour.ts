@@ -18,7 +18,7 @@ const READS = [
 /**
  * Exercises the features that the background load omits. `writer` pillar-api writes, and the `reader` reads and deletes.
  */
-export async function tour(writer: ApiClient, reader: ApiClient): Promise<void> {
+export async function exerciseApis(writer: ApiClient, reader: ApiClient): Promise<void> {
   for (const route of READS) await writer.call('GET', route);
   const creations = {
     '/tokens': { sub: 'ann', roles: ['admin'] },
@@ -34,7 +34,7 @@ export async function tour(writer: ApiClient, reader: ApiClient): Promise<void> 
 /**
  * Keeps requesting data that only the leading hook-runner has, until `handover` finishes. Every request must succeed.
  */
-export async function askDuring(handover: Promise<void>, api: ApiClient): Promise<void> {
+export async function pollDuringHandover(handover: Promise<void>, api: ApiClient): Promise<void> {
   const ended = handover.then(() => true);
   try {
     while (!(await Promise.race([ended, delay(50, false)]))) await api.call('GET', '/generations?limit=1');
@@ -61,7 +61,7 @@ export async function runTask(api: ApiClient, bridge: BridgeClient, master: stri
 type Generation = { id: string; status: string; failed_count: bigint };
 
 /** Requests a generation and waits for one to succeed, which requires hook-runner, pillar-api and a merger. */
-export async function generate(api: ApiClient): Promise<void> {
+export async function runGeneration(api: ApiClient): Promise<void> {
   const list = async () => ((await api.call('GET', '/generations')).value as { items: Generation[] }).items;
   const previousIds = new Set((await list()).map(({ id }) => id));
   await api.call('POST', '/generations', { all: true });

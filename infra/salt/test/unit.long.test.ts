@@ -4,10 +4,10 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, before, describe, test } from 'node:test';
-import { SALT_PILLAR_FILE, saltPillarText } from '../../../scripts/salt-pillar.ts';
+import { renderSaltPillar, SALT_PILLAR_FILE } from '../../../scripts/salt-pillar.ts';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../../../test/support/python.ts';
-import { findForTests } from '../../../test/support/servers.ts';
+import { findTestServer } from '../../../test/support/servers.ts';
 
 type PythonTestResult = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: string };
 
@@ -56,7 +56,7 @@ const runs = [
 
 test('the external pillar contains the current library', async () => {
   const stored = await readFile(new URL(`../../../${SALT_PILLAR_FILE}`, import.meta.url), 'utf8');
-  assert.ok(stored === saltPillarText(), `${SALT_PILLAR_FILE} is stale: run npm run generate`);
+  assert.ok(stored === renderSaltPillar(), `${SALT_PILLAR_FILE} is stale: run npm run generate`);
 });
 
 for (const { title, findPython, modules } of runs) {
@@ -86,7 +86,7 @@ for (const { title, findPython, modules } of runs) {
 }
 
 async function runPython(python: string, modules: readonly string[]): Promise<PythonTestResult[]> {
-  const { path: server } = await findForTests('redis');
+  const { path: server } = await findTestServer('redis');
   const child = spawn(python, [path.join(import.meta.dirname, 'run_tests.py'), ...modules], {
     stdio: ['ignore', 'pipe', 'inherit'],
     env: { ...process.env, COLONNADE_REDIS_SERVER: server, PYTHONDONTWRITEBYTECODE: '1' },

@@ -1,7 +1,7 @@
 // Describes audit records in plain English, for the CLI and the console. This file also runs in the browser.
 import type { AuditEntry, ErrorReason } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 
 type AuditAction = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status'> &
   Partial<Pick<AuditEntry, 'namespace' | 'cluster' | 'reason' | 'notes' | 'outcome' | 'facts'>>;
@@ -143,19 +143,19 @@ const TARGET_LABELS = new Map([
 const WRITE_VERBS = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
 
 /** Describes a record in one line, with the ID of its proposal. */
-export function tellAction(record: AuditAction): string {
-  const { deed, object, where, rest } = describeAction(record);
+export function formatAuditAction(record: AuditAction): string {
+  const { deed, object, where, rest } = describeAuditAction(record);
   const { result, proposal = '' } = record.outcome ?? {};
   const emergency = result === 'emergency' ? ' in an emergency' : '';
   const id = proposal === '' || proposal === object ? '' : ` (proposal ${proposal})`;
   // The calling service may record the same action, so this line must not read as a second one.
   const source = record.uri.startsWith('nats:colonnade.kms.') ? ' (in crypto-kms)' : '';
-  const cluster = record.cluster === undefined ? '' : ` (in the cluster ${showName(record.cluster)})`;
-  return `${deed}${object && ` ${showName(object)}`}${where}${rest}${emergency}${id}${source}${cluster}`;
+  const cluster = record.cluster === undefined ? '' : ` (in the cluster ${formatName(record.cluster)})`;
+  return `${deed}${object && ` ${formatName(object)}`}${where}${rest}${emergency}${id}${source}${cluster}`;
 }
 
 /** Describes a record, except for its proposal and a successful emergency, which the console shows as links. */
-export function describeAction(rawRecord: AuditAction): AuditSentence {
+export function describeAuditAction(rawRecord: AuditAction): AuditSentence {
   const record = withoutProposalId(rawRecord);
   const { name, uri, resource, notes, facts } = record;
   const report = LOG_REPORT_PHRASES.get(record.verb);
@@ -181,14 +181,14 @@ export function describeMove(
   from: PillarLocation,
   to: PillarLocation,
 ): Pick<AuditSentence, 'object' | 'where'> {
-  const [name, scope] = [showName(to.name), nameScope(to.pillarenv)];
+  const [name, scope] = [formatName(to.name), formatScopeName(to.pillarenv)];
   if (from.pillarenv === to.pillarenv) return { object: from.name, where: ` to ${name} in ${scope}` };
   const renameSuffix = from.name === to.name ? '' : ` as ${name}`;
-  return { object: from.name, where: ` from ${nameScope(from.pillarenv)} to ${scope}${renameSuffix}` };
+  return { object: from.name, where: ` from ${formatScopeName(from.pillarenv)} to ${scope}${renameSuffix}` };
 }
 
 /** Shortens a pillarenv to the ID of its collection or minion. */
-export function nameScope(pillarenv: string): string {
+export function formatScopeName(pillarenv: string): string {
   const env = parseEnv(pillarenv);
   if (env.kind === 'collection') return env.collectionId;
   return env.kind === 'minion' ? env.minionId : pillarenv;
@@ -207,7 +207,7 @@ function describeLocation({ resource, namespace = '', uri, notes, facts }: Audit
   if (facts?.environment !== undefined) return `environment ${facts.environment}`;
   // The records of crypto-kms don't name the environment.
   if (namespace === 'root' && uri.startsWith('nats:')) return 'base or another environment';
-  return notes?.minion || (TARGET_LABELS.get(namespace) ?? nameScope(namespace));
+  return notes?.minion || (TARGET_LABELS.get(namespace) ?? formatScopeName(namespace));
 }
 
 /** Says why the action didn't happen. */

@@ -1,11 +1,19 @@
 export {
-  type ApiAnswer,
   type ApiClient,
   type ApiClientOptions,
+  type ApiClientResponse,
   createApiClient,
   NoAnswer,
   RefusedRequest,
 } from './api-client.ts';
-export type { Answer, Body, Item, OperationOf, Params, Query, Request } from './operations.ts';
+export type {
+  OperationBody,
+  OperationByName,
+  OperationParams,
+  OperationQuery,
+  OperationRequest,
+  OperationResponse,
+  ResponseItem,
+} from './operations.ts';
 export { ETAG_PATHS, FORCEABLE, REVIEWABLE } from './traits.generated.ts';
 export { type Api, createApi, ProposalCreated, type ReviewMode } from './typed-client.ts';

@@ -1,10 +1,10 @@
 // This file also runs in the browser, so it may import only types from contracts.
-import type { Reasoned } from '@colonnade/contracts';
+import type { ReasonWithDetails } from '@colonnade/contracts';
 
 const FORCE_ADVICE =
   /(?:, or write anyway with|\. To write anyway, add|\.) --force (?:\(\?force=true\)|skips [^.]*)$/u;
 
-type Rule = [pattern: RegExp, read: (groups: string[], message: string) => Reasoned];
+type Rule = [pattern: RegExp, read: (groups: string[], message: string) => ReasonWithDetails];
 
 const stripForceAdvice = (message: string) => ({ summary: message.replace(FORCE_ADVICE, '') });
 
@@ -51,7 +51,7 @@ const RULES: readonly Rule[] = [
  * Infers the reason of an error from its message, because servers before 0.4.0 send no `reason`. This is the only
  * place where a client reads a server's wording, and a new reason needs no rule here.
  */
-export function inferReason(message: string): Reasoned | undefined {
+export function inferReason(message: string): ReasonWithDetails | undefined {
   for (const [pattern, read] of RULES) {
     const match = pattern.exec(message);
     if (match !== null) return read(match.slice(1), message);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { orderedText, parseValue } from '@colonnade/value';
+import { parseValue, stringifyOrdered } from '@colonnade/value';
 import { toHttpRequest } from './operations.ts';
 
 test('escapes parameters and omits undefined query fields', () => {
@@ -13,7 +13,7 @@ test('preserves the exact numbers and key order of a value', () => {
   const text = '{"z":9223372036854775807,"2":1.0,"1":1}';
   const body = { tgt_type: 'root', name: 'n', value: parseValue(text), is_secret: undefined } as const;
   const sentBody = toHttpRequest('POST /pillars', { body }).body;
-  assert.equal(orderedText(sentBody ?? null), `{"tgt_type":"root","name":"n","value":${text}}`);
+  assert.equal(stringifyOrdered(sentBody ?? null), `{"tgt_type":"root","name":"n","value":${text}}`);
 });
 
 test('throws if a path parameter is missing', () => {

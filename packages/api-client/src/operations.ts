@@ -4,22 +4,23 @@ import type { OPERATIONS, OperationName } from '@colonnade/contracts';
 import { isMapping, type Value } from '@colonnade/value/json';
 import type { z } from 'zod';
 
-export type OperationOf<Name extends OperationName> = OperationMap[Name];
+export type OperationByName<Name extends OperationName> = OperationMap[Name];
 type OperationMap = { [O in (typeof OPERATIONS)[number] as O['name']]: O };
 
-export type Params<Name extends OperationName> = z.output<OperationMap[Name]['params']>;
-export type Query<Name extends OperationName> = z.input<OperationMap[Name]['query']>;
-export type Body<Name extends OperationName> = z.input<OperationMap[Name]['body']>;
+export type OperationParams<Name extends OperationName> = z.output<OperationMap[Name]['params']>;
+export type OperationQuery<Name extends OperationName> = z.input<OperationMap[Name]['query']>;
+export type OperationBody<Name extends OperationName> = z.input<OperationMap[Name]['body']>;
 /** A response exactly as it was sent: integers are bigints, and keys keep their order. */
-export type Answer<Name extends OperationName> = z.input<OperationMap[Name]['answer']>;
+export type OperationResponse<Name extends OperationName> = z.input<OperationMap[Name]['answer']>;
 /** One item of a list response. */
-export type Item<Name extends OperationName> = Answer<Name> extends { items: (infer One)[] } ? One : never;
+export type ResponseItem<Name extends OperationName> =
+  OperationResponse<Name> extends { items: (infer One)[] } ? One : never;
 
 /** Undefined query and body fields are not sent. */
-export type Request<Name extends OperationName> = {
-  params?: Params<Name>;
-  query?: Query<Name>;
-  body?: Body<Name>;
+export type OperationRequest<Name extends OperationName> = {
+  params?: OperationParams<Name>;
+  query?: OperationQuery<Name>;
+  body?: OperationBody<Name>;
   headers?: Record<string, string>;
 };
 
@@ -37,7 +38,7 @@ export type HttpRequest = {
  */
 export function toHttpRequest<Name extends OperationName>(
   name: Name,
-  request: Request<Name> = {},
+  request: OperationRequest<Name> = {},
 ): HttpRequest {
   const [method = '', route = ''] = name.split(' ');
   const params = (request.params ?? {}) as Record<string, string>;

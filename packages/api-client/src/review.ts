@@ -9,22 +9,22 @@ import type {
   ProposalPlan,
   ProposalView,
 } from '@colonnade/contracts';
-import { quantity } from '@colonnade/contracts/words';
-import { outlineOfEffect, type Sides, withProtectedMinions } from '@colonnade/value/changes';
+import { formatQuantity } from '@colonnade/contracts/words';
+import { type ChangeSides, effectSideToOutline, withProtectedMinions } from '@colonnade/value/changes';
 import type { Value } from '@colonnade/value/json';
-import { outlineOf } from '@colonnade/value/outline';
+import { valueToOutline } from '@colonnade/value/outline';
 
 /** `!` marks a problem, `-` a removal, and `*` a note. */
 type RemarkRow = { kind: 'remark'; sign: '!' | '-' | '*' | ''; text: string };
 /** A changed record. `sides` holds its values as outlines. */
-export type RecordRow = { kind: 'record'; change: ReviewChange; sides: Sides };
+export type RecordRow = { kind: 'record'; change: ReviewChange; sides: ChangeSides };
 /** The change to one path, for some minions. A row without `sides` is a fault, which `remark` describes. */
 export type EffectRow = {
   kind: 'effect';
   path: string;
   env?: string | undefined;
   who: AffectedMinions;
-  sides?: Sides;
+  sides?: ChangeSides;
   remark?: string | undefined;
 };
 /** A pillar whose proposed secrets a reviewer can reveal. */
@@ -47,7 +47,7 @@ type ReviewProblem = string | (Plan['problems'][number] & { file?: string | unde
 type WrittenChanges = NonNullable<ProposalView['written']>;
 
 /** A plan of files, the plan of a proposal, or a part of either. */
-export type Reviewed = Partial<Omit<Plan & ProposalPlan, 'problems' | 'changes'>> &
+export type ReviewInput = Partial<Omit<Plan & ProposalPlan, 'problems' | 'changes'>> &
   Partial<Pick<WrittenChanges, 'skipped'>> & {
     problems?: readonly ReviewProblem[];
     changes?: readonly ReviewChange[];
@@ -57,7 +57,7 @@ export type Reviewed = Partial<Omit<Plan & ProposalPlan, 'problems' | 'changes'>
 function assertNoFieldsLeft(_fields: Record<string, never>): void {}
 
 /** @param refusalTitle the title for the reasons why it cannot be applied */
-export function reviewOf(input: Reviewed, refusalTitle = 'Refused'): ReviewSection[] {
+export function buildReview(input: ReviewInput, refusalTitle = 'Refused'): ReviewSection[] {
   const { problems = [], problems_more, skipped = [], changes = [], changes_more, ...otherFields } = input;
   const {
     effects,
@@ -138,10 +138,10 @@ export function reviewOf(input: Reviewed, refusalTitle = 'Refused'): ReviewSecti
 }
 
 /** Reviews what an applied proposal or an emergency wrote. */
-export function reviewOfWritten({ secrets, secrets_more, ...written }: WrittenChanges): ReviewSection[] {
+export function buildAppliedReview({ secrets, secrets_more, ...written }: WrittenChanges): ReviewSection[] {
   const { changes, changes_more, skipped, ...unhandledFields } = written;
   assertNoFieldsLeft(unhandledFields);
-  return reviewOf({ changes, changes_more, skipped, outcome: { ...NO_OUTCOME, secrets, secrets_more } });
+  return buildReview({ changes, changes_more, skipped, outcome: { ...NO_OUTCOME, secrets, secrets_more } });
 }
 
 const NO_OUTCOME: PlanOutcome = { coverage: [] };
@@ -167,14 +167,14 @@ function describeProblem(problem: ReviewProblem): string {
 
 function describeProtection({ id, approvals, via }: NonNullable<Plan['protections']>[number]): string {
   const exception = via === undefined ? '' : `, unless it is applied by the CI for ${via}`;
-  return `Protection ${id} needs ${quantity(approvals, 'approval')}${exception}.`;
+  return `Protection ${id} needs ${formatQuantity(approvals, 'approval')}${exception}.`;
 }
 
 function buildRecordRow(row: ReviewChange): RecordRow {
   const change = withProtectedMinions(row);
   const hasMarkers = change.kind === 'pillar' || change.kind === 'schema';
   const toSideOutline = (side: Value | undefined) =>
-    side === undefined || hasMarkers ? side : outlineOf(side);
+    side === undefined || hasMarkers ? side : valueToOutline(side);
   return {
     kind: 'record',
     change,
@@ -215,20 +215,20 @@ function buildValueSections(id: 'effects' | 'entering', effects: Effects | undef
     .map((row, i) => ({ ...outcome?.coverage[i], ...row }))
     .sort((a, b) => rank(a) - rank(b))
     .map(({ path, env, before, after, secret, ...affectedMinions }): EffectRow => {
-      const sides = { before: outlineOfEffect(before), after: outlineOfEffect(after) };
+      const sides = { before: effectSideToOutline(before), after: effectSideToOutline(after) };
       // A newly protected minion's pillar has no earlier side, so its secrets are not necessarily new.
       const remark = secret && (id === 'entering' ? 'secret' : describeSecret(secret, after));
       return { kind: 'effect', path, env, who: affectedMinions, sides, remark };
     });
   const title =
     id === 'effects'
-      ? `Effects on ${quantity(affected, 'minion')}`
-      : `Pillars of ${quantity(affected, 'newly protected minion')}`;
+      ? `Effects on ${formatQuantity(affected, 'minion')}`
+      : `Pillars of ${formatQuantity(affected, 'newly protected minion')}`;
   const truncatedCount = outcome?.effects_more;
   const count =
     truncatedCount === undefined
       ? ''
-      : ` (${quantity(truncatedCount, 'pillar has', 'pillars have')} more changes)`;
+      : ` (${formatQuantity(truncatedCount, 'pillar has', 'pillars have')} more changes)`;
   return [buildSection(id, more ? `${title}, not all shown${count}` : title, rows)];
 }
 

@@ -1,10 +1,16 @@
 import { ColonnadeError, LIMITS, type OperationName } from '@colonnade/contracts';
 import { isMapping, parseValue } from '@colonnade/value';
-import { type ApiAnswer, type ApiClientOptions, createApiClient } from './api-client.ts';
-import { type Answer, type Item, type Query, type Request, toHttpRequest } from './operations.ts';
+import { type ApiClientOptions, type ApiClientResponse, createApiClient } from './api-client.ts';
+import {
+  type OperationQuery,
+  type OperationRequest,
+  type OperationResponse,
+  type ResponseItem,
+  toHttpRequest,
+} from './operations.ts';
 import { REVIEWABLE } from './traits.generated.ts';
 
-type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> & {
+type StreamedRequest<Name extends OperationName> = Omit<OperationRequest<Name>, 'body'> & {
   body?: ReadableStream<Uint8Array>;
 };
 
@@ -14,30 +20,39 @@ type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> &
  * write that becomes a proposal throws ProposalCreated.
  */
 export type Api = {
-  call<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name>>;
+  call<Name extends OperationName>(
+    name: Name,
+    request?: OperationRequest<Name>,
+  ): Promise<OperationResponse<Name>>;
   /** Like `call`, but also returns the raw JSON, because parsing rounds long numbers. */
   callWithJson<Name extends OperationName>(
     name: Name,
-    request?: Request<Name>,
-  ): Promise<{ answer: Answer<Name>; json: string }>;
+    request?: OperationRequest<Name>,
+  ): Promise<{ answer: OperationResponse<Name>; json: string }>;
   /** Like `call`, but returns undefined for a status of 400 or higher. */
-  tryCall<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name> | undefined>;
+  tryCall<Name extends OperationName>(
+    name: Name,
+    request?: OperationRequest<Name>,
+  ): Promise<OperationResponse<Name> | undefined>;
   /** Reads all pages of a list. */
   readAll<Name extends OperationName & `GET ${string}`>(
     name: Name,
-    query: Query<Name>,
-  ): Promise<Item<Name>[]>;
+    query: OperationQuery<Name>,
+  ): Promise<ResponseItem<Name>[]>;
   /** Calls an operation whose response is streamed. */
   stream<Name extends OperationName>(name: Name, request?: StreamedRequest<Name>): Promise<Response>;
   /** Calls an operation whose request body is streamed. */
-  upload<Name extends OperationName>(name: Name, request: StreamedRequest<Name>): Promise<Answer<Name>>;
+  upload<Name extends OperationName>(
+    name: Name,
+    request: StreamedRequest<Name>,
+  ): Promise<OperationResponse<Name>>;
 };
 
 /** Thrown when a write becomes a proposal instead of being applied. */
 export class ProposalCreated extends Error {
-  readonly proposal: Answer<'GET /proposals/:id'>;
+  readonly proposal: OperationResponse<'GET /proposals/:id'>;
 
-  constructor(proposal: Answer<'GET /proposals/:id'>) {
+  constructor(proposal: OperationResponse<'GET /proposals/:id'>) {
     super(`proposal ${proposal.id} is waiting for approval`);
     this.proposal = proposal;
   }
@@ -59,21 +74,21 @@ export function createApi(
   options: ApiClientOptions & { review?: ReviewMode } = {},
 ): Api {
   const client = createApiClient(baseUrl, token, options);
-  const buildRequest = <Name extends OperationName>(name: Name, request: Request<Name> = {}) => {
+  const buildRequest = <Name extends OperationName>(name: Name, request: OperationRequest<Name> = {}) => {
     const reviewQuery =
       options.review !== undefined && REVIEWABLE.has(name) ? REVIEW_QUERIES[options.review] : {};
     return toHttpRequest(name, {
       ...request,
-      query: { ...(request.query as object), ...reviewQuery } as Query<Name>,
+      query: { ...(request.query as object), ...reviewQuery } as OperationQuery<Name>,
     });
   };
   const unwrapResponse = <Name extends OperationName>(
     name: Name,
-    { status, value }: Pick<ApiAnswer, 'status' | 'value'>,
+    { status, value }: Pick<ApiClientResponse, 'status' | 'value'>,
   ) => {
     if (status === 202 && REVIEWABLE.has(name))
       throw new ProposalCreated(value as ProposalCreated['proposal']);
-    if (status !== 200 || isMapping(value)) return value as Answer<Name>;
+    if (status !== 200 || isMapping(value)) return value as OperationResponse<Name>;
     throw new ColonnadeError('internal', `${new URL(baseUrl).origin} does not answer as pillar-api does`);
   };
   const api: Api = {
@@ -92,7 +107,7 @@ export function createApi(
       return response.status < 400 ? unwrapResponse(name, response) : undefined;
     },
     async readAll(name, filters) {
-      type Page = { items: Item<typeof name>[]; next_cursor?: string | null };
+      type Page = { items: ResponseItem<typeof name>[]; next_cursor?: string | null };
       const items: Page['items'] = [];
       let cursor: string | undefined;
       do {

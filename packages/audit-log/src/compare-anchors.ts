@@ -1,6 +1,6 @@
 import path from 'node:path';
-import { type AuditAnchor, plural } from '@colonnade/contracts';
-import type { ChainPoint, Fault, Verification } from './verification.ts';
+import { type AuditAnchor, pluralize } from '@colonnade/contracts';
+import type { ChainPoint, ChainViolation, LogVerification } from './verification.ts';
 
 /** Tracks which anchors have been matched during verification, and reports the unmatched ones at the end. */
 export type AnchorCheck = {
@@ -21,8 +21,8 @@ export type AnchorCheck = {
   judge(
     logPath: string,
     walk: { opened: ChainPoint | undefined; before: ChainPoint | undefined },
-    result: Verification,
-  ): Fault | undefined;
+    result: LogVerification,
+  ): ChainViolation | undefined;
 };
 
 /**
@@ -87,7 +87,7 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
         predatingCount = entries.length;
         return undefined;
       }
-      const detail = `${plural(entries.length, 'the only anchor does not match', `none of the ${entries.length} anchors matches`)} the log`;
+      const detail = `${pluralize(entries.length, 'the only anchor does not match', `none of the ${entries.length} anchors matches`)} the log`;
       return { file, line: 0, seq: end?.seq ?? 0, what: 'no_anchor_agrees', detail };
     },
   };
@@ -120,7 +120,7 @@ function buildMissingAnchorViolation(
   anchor: AuditAnchor,
   end: ChainPoint | undefined,
   isInGap: boolean,
-): Fault {
+): ChainViolation {
   const { seq, stream_created: stream } = anchor;
   const streamSuffix =
     end !== undefined && stream !== end.stream ? ` of the stream created at ${stream}` : '';

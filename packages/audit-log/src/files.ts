@@ -11,7 +11,7 @@ const TIMESTAMP_PATTERN = '\\d{4}-\\d{2}-\\d{2}T\\d{2}-\\d{2}-\\d{2}\\.\\d{3}';
  * The file names of a log: `audit.log`, its journal, and lumberjack-style rotated files such as
  * `audit-2026-01-31T12-00-00.000.log`.
  */
-export function namesOf(logPath: string) {
+export function getLogFileNames(logPath: string) {
   const dir = path.dirname(logPath);
   const extension = path.extname(logPath);
   const stem = path.basename(logPath, extension);
@@ -29,8 +29,8 @@ export function namesOf(logPath: string) {
     journalOf: getJournalPath,
     rotatedAt: (stamp: string) => path.join(dir, `${stem}-${stamp}${extension}`),
     /** Lists the rotated logs and journals, grouped by timestamp, oldest first. */
-    async list(): Promise<Rotated[]> {
-      const byStamp = new Map<string, Rotated>();
+    async list(): Promise<RotatedLog[]> {
+      const byStamp = new Map<string, RotatedLog>();
       for (const name of await readdir(dir)) {
         const [, stamp, gz, chain] = rotatedPattern.exec(name) ?? [];
         if (stamp === undefined) continue;
@@ -43,8 +43,8 @@ export function namesOf(logPath: string) {
   };
 }
 
-export type FileNames = ReturnType<typeof namesOf>;
-export type Rotated = {
+export type LogFileNames = ReturnType<typeof getLogFileNames>;
+export type RotatedLog = {
   stamp: string;
   log: string | undefined;
   gz: string | undefined;
@@ -52,15 +52,15 @@ export type Rotated = {
 };
 
 /** Returns a timestamp later than that of every rotated file, so that the names sort chronologically. */
-export function nextStamp(existing: readonly Rotated[], nowMs: number): string {
+export function getNextRotationStamp(existing: readonly RotatedLog[], nowMs: number): string {
   const render = (ms: number) => new Date(ms).toISOString().replaceAll(':', '-').replace('Z', '');
   const last = existing.at(-1)?.stamp;
   const now = render(nowMs);
   if (last === undefined || now > last) return now;
-  return render(timeOfStamp(last) + 1);
+  return render(parseRotationStamp(last) + 1);
 }
 
-export function timeOfStamp(stamp: string): number {
+export function parseRotationStamp(stamp: string): number {
   const [day = '', time = ''] = stamp.split('T');
   return Date.parse(`${day}T${time.replaceAll('-', ':')}Z`);
 }
@@ -73,7 +73,7 @@ export type LogPart = { name: string; log: string | undefined; journal: string |
  * @throws ColonnadeError `not_found` if the directory does not exist
  */
 export async function listLogParts(logPath: string): Promise<LogPart[]> {
-  const names = namesOf(logPath);
+  const names = getLogFileNames(logPath);
   const keepIfExists = (file: string) => (existsSync(file) ? file : undefined);
   const rotated = await names.list().catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
@@ -102,7 +102,7 @@ export async function listLogParts(logPath: string): Promise<LogPart[]> {
  * Lists the parts whose log file exists.
  * @throws ColonnadeError `not_found` if there are none
  */
-export async function listReadable(logPath: string): Promise<(LogPart & { log: string })[]> {
+export async function listReadableLogParts(logPath: string): Promise<(LogPart & { log: string })[]> {
   const parts = (await listLogParts(logPath)).flatMap((part) =>
     part.log === undefined ? [] : [{ ...part, log: part.log }],
   );
@@ -111,7 +111,7 @@ export async function listReadable(logPath: string): Promise<(LogPart & { log: s
 }
 
 /** Whether a read failed because the file no longer exists or is a damaged .gz. */
-export function isUnreadable(error: unknown): boolean {
+export function isUnreadableFileError(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === 'ENOENT' || code === 'EISDIR' || code === 'not_found' || code?.startsWith('Z_') === true;
 }
@@ -134,7 +134,7 @@ export async function* readChunks(file: string, from = 0): AsyncGenerator<Buffer
   try {
     yield* (gunzip ?? raw) as AsyncIterable<Buffer>;
   } catch (error) {
-    if (!isUnreadable(error)) throw error;
+    if (!isUnreadableFileError(error)) throw error;
     const reason = error instanceof Error ? error.message : String(error);
     throw new ColonnadeError('not_found', `${file} cannot be read completely: ${reason}`, { cause: error });
   } finally {
@@ -175,7 +175,7 @@ export async function openJournal(
 ): Promise<{ header: JournalHeader | undefined; records: AsyncGenerator<JournalRecord | undefined> }> {
   const lines = readRawLines(journal);
   const { value: first } = await lines.next();
-  const header = tryHeader(first);
+  const header = tryParseHeader(first);
   if (header === undefined || from !== undefined) await lines.return(undefined);
   const readRecords = async function* () {
     const rest = from === undefined ? lines : readRawLines(journal, from);
@@ -185,7 +185,7 @@ export async function openJournal(
 }
 
 /** Parses a journal's first line, or returns undefined if it is not a header. */
-export function tryHeader(line: RawLine | undefined): JournalHeader | undefined {
+export function tryParseHeader(line: RawLine | undefined): JournalHeader | undefined {
   try {
     return line?.ended ? parseHeader(line.bytes.toString('utf8')) : undefined;
   } catch {

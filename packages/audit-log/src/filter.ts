@@ -1,12 +1,12 @@
 import {
   type AuditAttributes,
   type AuditLevel,
-  isAtLeast,
+  isLevelAtLeast,
   type PolicyEvaluator,
 } from '@colonnade/audit/policy';
 import { AUDIT_FLOOR } from '@colonnade/contracts';
-import { canonicalBytes, parseValue, type ValueObject } from '@colonnade/value';
-import { type ParsedEvent, type ReadEvent, readEvent } from './read-message.ts';
+import { parseValue, toCanonicalBytes, type ValueObject } from '@colonnade/value';
+import { type EventParseResult, type ParsedEvent, parseAuditEvent } from './read-message.ts';
 
 /**
  * Chooses the level at which a backend receives an event. `None` drops the event, and a lower level than the event's
@@ -14,7 +14,7 @@ import { type ParsedEvent, type ReadEvent, readEvent } from './read-message.ts';
  */
 export type EventFilter = (event: ParsedEvent) => AuditLevel;
 
-type ValidEvent = Extract<ReadEvent, { ok: true }>;
+type ValidEvent = Extract<EventParseResult, { ok: true }>;
 
 /** The nesting limit, which must allow for Kubernetes objects in bodies. */
 const MAX_DEPTH = 512;
@@ -23,9 +23,9 @@ const MAX_DEPTH = 512;
  * Applies a policy to an event that is already recorded. The policy can drop the event or reduce its level. An event
  * with a floor (see docs/security/audit.md) is never dropped.
  */
-export function filterBy(policy: PolicyEvaluator): EventFilter {
+export function createPolicyFilter(policy: PolicyEvaluator): EventFilter {
   return (event) => {
-    const { level, omitStages } = policy.evaluate(attributesOf(event));
+    const { level, omitStages } = policy.evaluate(toAuditAttributes(event));
     const omitted = level === 'None' || (omitStages as readonly string[]).includes(event.stage);
     if (!omitted) return level;
     return hasFloor(event) ? 'Metadata' : 'None';
@@ -40,15 +40,15 @@ export function applyFilter(parsed: ValidEvent, filter: EventFilter | undefined)
   if (filter === undefined) return parsed;
   const level = filter(parsed.event);
   if (level === 'None') return undefined;
-  return isAtLeast(level, parsed.event.level as AuditLevel) ? parsed : lowerLevel(parsed, level);
+  return isLevelAtLeast(level, parsed.event.level as AuditLevel) ? parsed : lowerLevel(parsed, level);
 }
 
 function lowerLevel(parsed: ValidEvent, level: AuditLevel): ValidEvent {
   const event = parseValue(parsed.bytes, { maxDepth: MAX_DEPTH }) as ValueObject;
   const { responseObject: _response, ...withRequest } = event;
   const { requestObject: _request, ...withoutBodies } = withRequest;
-  const lowered = readEvent(
-    canonicalBytes({ ...(level === 'Request' ? withRequest : withoutBodies), level }),
+  const lowered = parseAuditEvent(
+    toCanonicalBytes({ ...(level === 'Request' ? withRequest : withoutBodies), level }),
   );
   // This cannot happen, because removing the bodies from a valid event leaves a valid event.
   if (!lowered.ok)
@@ -61,7 +61,7 @@ function hasFloor({ annotations }: ParsedEvent): boolean {
 }
 
 /** Extracts the attributes that a Kubernetes audit policy matches on. */
-export function attributesOf(event: ParsedEvent): AuditAttributes {
+export function toAuditAttributes(event: ParsedEvent): AuditAttributes {
   const { objectRef, user } = event;
   const resource = getStringField(objectRef, 'resource');
   const groups = (user as { groups?: unknown } | undefined)?.groups;

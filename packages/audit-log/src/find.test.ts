@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createMatcher } from './find.ts';
+import { createEventMatcher } from './find.ts';
 import type { ParsedEvent } from './read-message.ts';
 
 test('searching by user finds their own requests and requests that impersonate them', () => {
@@ -10,7 +10,7 @@ test('searching by user finds their own requests and requests that impersonate t
     { user: { username: 'admin' } },
     {},
   ] as unknown as ParsedEvent[];
-  const matchUser = (user: string) => events.map(createMatcher({ user }));
+  const matchUser = (user: string) => events.map(createEventMatcher({ user }));
   assert.deepEqual(matchUser('jane'), [true, true, false, false]);
   assert.deepEqual(matchUser('admin'), [false, true, true, false]);
 });

@@ -1,14 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { AUDIT_CLUSTER, AUDIT_PART_OF } from '@colonnade/contracts';
-import { listReadable, namesOf } from './files.ts';
+import { getLogFileNames, listReadableLogParts } from './files.ts';
 import type { JournalRecord } from './journal.ts';
-import { isOlder, readLatestTimes } from './latest-times.ts';
+import { isPartOlderThan, readLatestTimes } from './latest-times.ts';
 import { findOldLines } from './old-lines.ts';
-import { type ParsedEvent, readEvent } from './read-message.ts';
-import { readVouched, type SequenceRange, type Skipped } from './vouched.ts';
+import { type ParsedEvent, parseAuditEvent } from './read-message.ts';
+import { readVerifiedLines, type SequenceRange, type SkippedLines } from './vouched.ts';
 
 /** Search criteria. An omitted field matches everything. Times are RFC 3339 and inclusive. */
-export type Query = {
+export type AuditLogQuery = {
   auditID?: string;
   /** The user who sent the request, or the user that it impersonated. */
   user?: string;
@@ -23,13 +23,13 @@ export type Query = {
   until?: string;
 };
 
-export type FindOptions = {
+export type FindEventsOptions = {
   /** Limits the search to these stream sequence numbers. */
   range?: SequenceRange | undefined;
   /** Limits the search to files modified since this time, in epoch milliseconds. */
   writtenSinceMs?: number | undefined;
   /** Called once for each file with lines that its journal does not cover. Those lines are left out of the results. */
-  onSkipped?: (skipped: Skipped) => void;
+  onSkipped?: (skipped: SkippedLines) => void;
 };
 
 /**
@@ -39,21 +39,21 @@ export type FindOptions = {
  */
 export async function* findEvents(
   logPath: string,
-  query: Query,
-  { range, writtenSinceMs, onSkipped = () => {} }: FindOptions = {},
+  query: AuditLogQuery,
+  { range, writtenSinceMs, onSkipped = () => {} }: FindEventsOptions = {},
 ): AsyncGenerator<{ file: string; line: string; event: ParsedEvent }> {
-  const matches = createMatcher(query);
+  const matches = createEventMatcher(query);
   const sinceMs = parseOptionalTime(query.since);
-  const parts = await listReadable(logPath);
-  const latestTimes = sinceMs === undefined ? {} : await readLatestTimes(namesOf(logPath));
+  const parts = await listReadableLogParts(logPath);
+  const latestTimes = sinceMs === undefined ? {} : await readLatestTimes(getLogFileNames(logPath));
   for (const part of parts) {
     if (writtenSinceMs !== undefined && (await stat(part.log)).mtimeMs < writtenSinceMs) continue;
-    if (sinceMs !== undefined && (await isOlder(part, latestTimes, sinceMs))) continue;
+    if (sinceMs !== undefined && (await isPartOlderThan(part, latestTimes, sinceMs))) continue;
     const oldLines = sinceMs === undefined ? undefined : await findOldLines(part, sinceMs);
     if (oldLines === 'all') continue;
-    for await (const { record, bytes } of readVouched(part, onSkipped, oldLines)) {
+    for await (const { record, bytes } of readVerifiedLines(part, onSkipped, oldLines)) {
       if (range !== undefined && !isInRange(record, range)) continue;
-      const parsed = readEvent(bytes);
+      const parsed = parseAuditEvent(bytes);
       if (parsed.ok && matches(parsed.event))
         yield { file: part.name, line: parsed.text, event: parsed.event };
     }
@@ -65,7 +65,7 @@ function isInRange({ kind, seq }: JournalRecord, { from, to }: SequenceRange): b
   return kind !== 'g' && seq >= from && seq <= to;
 }
 
-export function createMatcher(query: Query): (event: ParsedEvent) => boolean {
+export function createEventMatcher(query: AuditLogQuery): (event: ParsedEvent) => boolean {
   const [since, until] = [parseOptionalTime(query.since), parseOptionalTime(query.until)];
   const { auditID, user, verb, resource, namespace, name } = query;
   return (event) => {

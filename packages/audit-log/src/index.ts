@@ -1,50 +1,62 @@
 export {
-  type FileNames,
+  getLogFileNames,
+  getNextRotationStamp,
+  type LogFileNames,
   type LogPart,
   listLogParts,
-  listReadable,
-  namesOf,
-  nextStamp,
+  listReadableLogParts,
   openJournal,
-  type Rotated,
+  parseRotationStamp,
+  type RotatedLog,
   readRawLines,
-  timeOfStamp,
 } from './files.ts';
-export { applyFilter, attributesOf, type EventFilter, filterBy } from './filter.ts';
-export { createMatcher, type FindOptions, findEvents, type Query } from './find.ts';
+export { applyFilter, createPolicyFilter, type EventFilter, toAuditAttributes } from './filter.ts';
+export { type AuditLogQuery, createEventMatcher, type FindEventsOptions, findEvents } from './find.ts';
 export { type FollowOptions, followLog } from './follow.ts';
 export {
+  buildRemovalUri,
   CHAIN_START,
-  type Chained,
+  type ChainedFields,
+  computeNextHead,
   formatHeader,
   formatRecord,
   JOURNAL_FORMAT,
   type JournalHeader,
   type JournalRecord,
-  nextHead,
   parseHeader,
   parseRecord,
-  readRemoval,
-  removalUri,
+  parseRemovalHead,
 } from './journal.ts';
 export { completeLatestTimes } from './latest-times.ts';
-export { findNewest } from './newest-first.ts';
-export { lastStoredMs } from './position.ts';
-export { type ParsedEvent, type ReadEvent, readEvent, readMessage, sliceItems } from './read-message.ts';
-export { isRecurring } from './recurring.ts';
-export { appendStretch, type KnownStretches, noteStretches, type Stretch, statedTime } from './stretches.ts';
+export { findNewestEvents } from './newest-first.ts';
+export { readLastStoredMs } from './position.ts';
 export {
-  excludesRoutine,
-  isFinished,
-  isRoutine,
-  notesOf,
-  originOf,
-  outcomeOf,
-  pillarenvOf,
-  revealedBy,
-  summarise,
+  type EventParseResult,
+  type ParsedEvent,
+  parseAuditEvent,
+  parseAuditMessage,
+  sliceEventListItems,
+} from './read-message.ts';
+export { isRecurringWrite } from './recurring.ts';
+export {
+  appendStretch,
+  getEventTimestamp,
+  type RoutineStretch,
+  recordStretches,
+  type StretchCache,
+} from './stretches.ts';
+export {
+  canSkipRoutineEvents,
+  getEventNotes,
+  getEventOrigin,
+  getEventOutcome,
+  getEventPillarenv,
+  getRevealDetails,
+  isFinalEvent,
+  isRoutineEvent,
+  summarizeEvent,
 } from './summarise.ts';
-export type { ChainPoint, Fault, LogPoint, Verification } from './verification.ts';
+export type { ChainPoint, ChainViolation, LogPoint, LogVerification } from './verification.ts';
 export { verifyLog } from './verify.ts';
-export type { SequenceRange, Skipped } from './vouched.ts';
-export { fitsJournal, missingSequences } from './vouched.ts';
+export type { SequenceRange, SkippedLines } from './vouched.ts';
+export { compareWithJournal, findMissingSequences } from './vouched.ts';

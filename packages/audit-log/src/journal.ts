@@ -72,7 +72,7 @@ export const CHAIN_START = '0'.repeat(64);
 /**
  * The record fields that are hashed along with the line. `end` is left out because it can be derived from the lines.
  */
-export type Chained = Pick<JournalRecord, 'kind' | 'seq' | 'storedAtNs'>;
+export type ChainedFields = Pick<JournalRecord, 'kind' | 'seq' | 'storedAtNs'>;
 
 const PREFIX_BYTES = 32 + 8 + 8 + 1;
 /** Reused for every record, which is safe because hashing is synchronous. Longer lines get their own buffer. */
@@ -83,7 +83,11 @@ const scratch = Buffer.alloc(16 * 1024);
  * (8 bytes each, big-endian), the letter of the record's kind, and the line without its newline. Changing, removing or
  * moving a line changes every later head.
  */
-export function nextHead(head: string, { kind, seq, storedAtNs }: Chained, line: Uint8Array): string {
+export function computeNextHead(
+  head: string,
+  { kind, seq, storedAtNs }: ChainedFields,
+  line: Uint8Array,
+): string {
   // Hash one buffer in one call, because this runs for every record and creating a Hash object costs as much as
   // hashing.
   const size = PREFIX_BYTES + line.length;
@@ -100,13 +104,13 @@ export function nextHead(head: string, { kind, seq, storedAtNs }: Chained, line:
  * The request URI of the gap record that reports removed files. It ends with the chain's head at the start of the
  * oldest remaining file. Both line formats include the URI, so the chain covers it.
  */
-export function removalUri(keptFrom: string): string {
+export function buildRemovalUri(keptFrom: string): string {
   return `audit-sink:file?kept-from=${keptFrom}`;
 }
 
 const REMOVAL_URI_PATTERN = /"?(?:requestURI"\s*:\s*| uri=)"audit-sink:file\?kept-from=([0-9a-f]{64})"/u;
 
 /** Returns the head named by a removal record, or undefined for any other line. */
-export function readRemoval(line: string): string | undefined {
+export function parseRemovalHead(line: string): string | undefined {
   return REMOVAL_URI_PATTERN.exec(line)?.[1];
 }

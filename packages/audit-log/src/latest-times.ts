@@ -5,9 +5,9 @@ import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError, decode, encodeText } from '@colonnade/contracts';
 import { z } from 'zod';
-import { type FileNames, isUnreadable, type LogPart } from './files.ts';
+import { isUnreadableFileError, type LogFileNames, type LogPart } from './files.ts';
 import { findTimestamp } from './old-lines.ts';
-import { lastRecord } from './position.ts';
+import { readLastRecord } from './position.ts';
 
 /** The latest time at which a record of a file is dated, in epoch milliseconds, by `readFileVersion` the file. */
 type LatestTimes = Readonly<Record<string, number>>;
@@ -24,12 +24,12 @@ async function readFileVersion(log: string): Promise<string> {
 }
 
 /** A cache that is missing, damaged or closed to this user counts as empty, which only makes a search slower. */
-export async function readLatestTimes({ times }: FileNames): Promise<LatestTimes> {
+export async function readLatestTimes({ times }: LogFileNames): Promise<LatestTimes> {
   try {
     return decode(zCache, await readFile(times, 'utf8')).latest_ms;
   } catch (error) {
     const isDenied = (error as NodeJS.ErrnoException).code === 'EACCES';
-    if (error instanceof ColonnadeError || isDenied || isUnreadable(error)) return {};
+    if (error instanceof ColonnadeError || isDenied || isUnreadableFileError(error)) return {};
     throw error;
   }
 }
@@ -38,20 +38,20 @@ export async function readLatestTimes({ times }: FileNames): Promise<LatestTimes
  * Whether all records of a file are dated and were stored earlier. The journal must agree, because nothing verifies the
  * cache. A missing file is left for its reader to report.
  */
-export async function isOlder(
+export async function isPartOlderThan(
   { log, journal }: LogPart & { log: string },
   times: LatestTimes,
   sinceMs: number,
 ): Promise<boolean> {
   if (journal === undefined || !existsSync(log)) return false;
   if ((times[await readFileVersion(log)] ?? UNKNOWN_MS) >= sinceMs) return false;
-  const last = await lastRecord(journal);
+  const last = await readLastRecord(journal);
   return last !== undefined && last.storedAtNs < sinceMs * 1e6;
 }
 
 /** Reads the rotated files that the cache lacks. Returns its new content, or undefined if it lacks none. */
 export async function completeLatestTimes(
-  names: FileNames,
+  names: LogFileNames,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const cachedTimes = await readLatestTimes(names);
@@ -76,7 +76,7 @@ async function findLatestTime(log: string): Promise<number> {
     return unusualOffset === Number.POSITIVE_INFINITY ? latestMs : UNKNOWN_MS;
   } catch (error) {
     // Searches keep reading a damaged file, and report it.
-    if (!isUnreadable(error)) throw error;
+    if (!isUnreadableFileError(error)) throw error;
     return UNKNOWN_MS;
   }
 }

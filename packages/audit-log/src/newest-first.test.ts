@@ -5,9 +5,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { tempDir } from '../../../test/support/temp.ts';
-import { namesOf } from './files.ts';
-import { CHAIN_START, formatHeader, formatRecord, JOURNAL_FORMAT, nextHead } from './journal.ts';
-import { findNewest } from './newest-first.ts';
+import { getLogFileNames } from './files.ts';
+import { CHAIN_START, computeNextHead, formatHeader, formatRecord, JOURNAL_FORMAT } from './journal.ts';
+import { findNewestEvents } from './newest-first.ts';
 import type { ParsedEvent } from './read-message.ts';
 
 const pick = ({ auditID }: ParsedEvent) => Number(auditID);
@@ -28,7 +28,7 @@ async function writeLog(file: string, from: number, to: number, start = CHAIN_ST
   for (let seq = from; seq < to; seq += 1) {
     const line = `{"kind":"Event","apiVersion":"audit.k8s.io/v1","level":"Metadata","stage":"Panic","auditID":"${seq}"}`;
     const record = { kind: 'e', seq, storedAtNs: 1n } as const;
-    head = nextHead(head, record, Buffer.from(line));
+    head = computeNextHead(head, record, Buffer.from(line));
     log += `${line}\n`;
     journal += formatRecord({ ...record, head, end: log.length });
   }
@@ -40,9 +40,9 @@ async function writeLog(file: string, from: number, to: number, start = CHAIN_ST
 test('pagination returns each event once across blocks, short time budgets, rotation and compression', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
-  const { rotatedAt } = namesOf(log);
+  const { rotatedAt } = getLogFileNames(log);
   const head = await writeLog(log, 4000, 6000, await writeLog(rotatedAt('2026-01-01T00-00-00.000'), 0, 4000));
-  let page = await findNewest(log, { pick, limit: 7, budgetMs: 0 });
+  let page = await findNewestEvents(log, { pick, limit: 7, budgetMs: 0 });
   const foundIds = [...page.items];
   const rotated = rotatedAt('2026-01-02T00-00-00.000');
   await writeFile(`${rotated}.gz`, gzipSync(await readFile(log)));
@@ -50,7 +50,7 @@ test('pagination returns each event once across blocks, short time budgets, rota
   await rm(log);
   await writeLog(log, 6000, 6010, head);
   while (page.next !== undefined) {
-    page = await findNewest(log, { pick, limit: 1900, budgetMs: 0, after: page.next });
+    page = await findNewestEvents(log, { pick, limit: 1900, budgetMs: 0, after: page.next });
     foundIds.push(...page.items);
   }
   assert.deepEqual(
@@ -62,14 +62,14 @@ test('pagination returns each event once across blocks, short time budgets, rota
 test('an empty file has its own cursors, even though it starts with the same hash as the next file', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
-  const { rotatedAt } = namesOf(log);
+  const { rotatedAt } = getLogFileNames(log);
   const head = await writeLog(rotatedAt('2026-01-01T00-00-00.000'), 1, 3);
   await writeLog(rotatedAt('2026-01-02T00-00-00.000'), 2, 2, head);
   await writeLog(log, 3, 5, head);
   const pages: number[][] = [];
   let after: string | undefined;
   do {
-    const page = await findNewest(log, { pick, limit: 9, budgetMs: 0, after });
+    const page = await findNewestEvents(log, { pick, limit: 9, budgetMs: 0, after });
     pages.push(page.items);
     after = page.next;
   } while (after !== undefined && pages.length < 9);
@@ -80,16 +80,16 @@ test('a cursor may name its file by the hash at its start', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
   await writeLog(log, 1, 4);
-  const { next = '' } = await findNewest(log, { pick, limit: 1, budgetMs: 60_000 });
+  const { next = '' } = await findNewestEvents(log, { pick, limit: 1, budgetMs: 60_000 });
   const after = next.replace(/^\w+/u, CHAIN_START);
-  assert.deepEqual((await findNewest(log, { pick, limit: 9, budgetMs: 60_000, after })).items, [2, 1]);
+  assert.deepEqual((await findNewestEvents(log, { pick, limit: 9, budgetMs: 60_000, after })).items, [2, 1]);
 });
 
 test('a rotation in the middle of a page loses no event', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
   const successor = path.join(dir.path, 'successor');
-  const rotated = namesOf(log).rotatedAt('2026-01-01T00-00-00.000');
+  const rotated = getLogFileNames(log).rotatedAt('2026-01-01T00-00-00.000');
   await writeLog(successor, 2000, 2000, await writeLog(log, 0, 2000));
   let isRotated = false;
   const rotateAndPick = (event: ParsedEvent) => {
@@ -100,7 +100,7 @@ test('a rotation in the middle of a page loses no event', async () => {
     isRotated = true;
     return pick(event);
   };
-  const { items } = await findNewest(log, { pick: rotateAndPick, limit: 9000, budgetMs: 60_000 });
+  const { items } = await findNewestEvents(log, { pick: rotateAndPick, limit: 9000, budgetMs: 60_000 });
   assert.equal(items.length, 2000);
 });
 
@@ -109,7 +109,7 @@ test('a modified line is skipped and counted', async () => {
   const log = path.join(dir.path, 'audit.log');
   await writeLog(log, 1, 4);
   await writeFile(log, (await readFile(log, 'utf8')).replace('"2"', '"9"'));
-  assert.deepEqual(await findNewest(log, { pick, limit: 9, budgetMs: 60_000 }), {
+  assert.deepEqual(await findNewestEvents(log, { pick, limit: 9, budgetMs: 60_000 }), {
     items: [3, 1],
     unverified: 1,
     oldest: '',

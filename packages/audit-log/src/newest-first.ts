@@ -2,19 +2,24 @@ import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { type AuditPosition, ColonnadeError, NEWEST } from '@colonnade/contracts';
-import { type LogPart, listReadable, readRawLines, tryHeader } from './files.ts';
-import { type JournalRecord, nextHead, parseRecord } from './journal.ts';
-import { hasReached, type Place, placeOf, positionAt } from './position.ts';
-import { type ParsedEvent, readEvent } from './read-message.ts';
+import { type AuditPosition, ColonnadeError, NEWEST_POSITION } from '@colonnade/contracts';
+import { type LogPart, listReadableLogParts, readRawLines, tryParseHeader } from './files.ts';
+import { computeNextHead, type JournalRecord, parseRecord } from './journal.ts';
+import {
+  findJournalLocation,
+  findStreamPosition,
+  hasReachedPosition,
+  type JournalLocation,
+} from './position.ts';
+import { type ParsedEvent, parseAuditEvent } from './read-message.ts';
 import {
   appendStretch,
-  earlierOf,
   type FileStretches,
-  type KnownStretches,
+  getEventTimestamp,
   openStretches,
-  type Stretch,
-  statedTime,
+  pickEarlierTimestamp,
+  type RoutineStretch,
+  type StretchCache,
 } from './stretches.ts';
 
 /** How many bytes of a journal are read at a time (about 1,200 records). */
@@ -25,7 +30,7 @@ const COMPRESSED_BLOCK_BYTES = 16 * BLOCK_BYTES;
 const CLOCK_SKEW_MS = 300_000;
 const CATCH_UP_POLL_MS = 50;
 
-export type NewestSearch<T> = {
+export type NewestEventsSearch<T> = {
   /** Maps an event to a result item, or to undefined to leave it out. */
   pick: (event: ParsedEvent) => T | undefined;
   limit: number;
@@ -41,10 +46,10 @@ export type NewestSearch<T> = {
   /**
    * Set this only if `pick` ignores all routine events. The search then skips known stretches and remembers new ones.
    */
-  skip?: { isRoutine: (event: ParsedEvent) => boolean; known: KnownStretches } | undefined;
+  skip?: { isRoutine: (event: ParsedEvent) => boolean; known: StretchCache } | undefined;
 };
 
-export type NewestPage<T> = {
+export type NewestEventsPage<T> = {
   items: T[];
   /** The number of lines that were left out because they do not match the hash chain. */
   unverified: number;
@@ -73,7 +78,12 @@ type PreviousRecord = Pick<JournalRecord, 'end' | 'head'>;
 /** A journal record with its byte range in the journal and the preceding record. */
 type JournalEntry = { record: JournalRecord; from: number; to: number; before: PreviousRecord };
 /** The entries that start at byte `start`, and the skipped stretch that follows them. */
-type Block = { part: SearchedFile; start: number; entries: JournalEntry[]; skipped: Stretch | undefined };
+type Block = {
+  part: SearchedFile;
+  start: number;
+  entries: JournalEntry[];
+  skipped: RoutineStretch | undefined;
+};
 /** The data that a search keeps for a verified line. */
 type VerifiedLine<T> = { item: T | undefined; at: string; isRoutine: boolean };
 
@@ -82,29 +92,34 @@ type VerifiedLine<T> = { item: T | undefined; at: string; isRoutine: boolean };
  * @throws ColonnadeError `not_found` (no log, or a damaged file) | `unprocessable` (the file that `after` names is
  * gone) | `unavailable` (the log has not reached `position` yet)
  */
-export async function findNewest<T>(logPath: string, search: NewestSearch<T>): Promise<NewestPage<T>> {
+export async function findNewestEvents<T>(
+  logPath: string,
+  search: NewestEventsSearch<T>,
+): Promise<NewestEventsPage<T>> {
   const deadlineMs = performance.now() + search.budgetMs;
   for (;;) {
-    const listing = await listReadable(logPath);
+    const listing = await listReadableLogParts(logPath);
     const page = readPage(listing, search, deadlineMs);
     await Promise.allSettled([page]);
     // Files are read by name, so a rotation may have cut the page short or made it fail. In that case, read it again.
-    if (isDeepStrictEqual(listing, await listReadable(logPath))) return page;
+    if (isDeepStrictEqual(listing, await listReadableLogParts(logPath))) return page;
   }
 }
 
 async function readPage<T>(
   listing: Listing,
-  search: NewestSearch<T>,
+  search: NewestEventsSearch<T>,
   deadlineMs: number,
-): Promise<NewestPage<T>> {
+): Promise<NewestEventsPage<T>> {
   const { limit, sinceMs = 0, skip } = search;
-  const page: NewestPage<T> = { items: [], unverified: 0, oldest: '' };
+  const page: NewestEventsPage<T> = { items: [], unverified: 0, oldest: '' };
   const files = await readHeaders(listing);
   const journals = files.map(({ journal }) => journal);
   const pageStart = await findPageStart(files, search, deadlineMs);
-  const buildPositionField = async (location: Place): Promise<{ position?: AuditPosition }> =>
-    search.withPosition ? { position: (await positionAt(journals, location)) ?? NEWEST } : {};
+  const buildPositionField = async (location: JournalLocation): Promise<{ position?: AuditPosition }> =>
+    search.withPosition
+      ? { position: (await findStreamPosition(journals, location)) ?? NEWEST_POSITION }
+      : {};
   const stopAt = async ({ id, journal }: SearchedFile, offset: number) => ({
     ...page,
     next: `${id}.${offset}`,
@@ -113,14 +128,14 @@ async function readPage<T>(
   for await (const { part, start, entries, skipped } of readBlocks(files, pageStart, skip?.known)) {
     const newestNs = (skipped?.last ?? entries.at(-1)?.record)?.storedAtNs ?? 0n;
     if (newestNs > 0n && Number(newestNs / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) return page;
-    page.oldest = earlierOf(page.oldest, skipped?.oldest ?? '');
+    page.oldest = pickEarlierTimestamp(page.oldest, skipped?.oldest ?? '');
     const entriesWithLines = entries.filter(({ record }) => record.kind !== 's');
     const verified = await readVerifiedLines(part.log, entriesWithLines, search);
     part.stretches?.note(groupRoutineStretches(entries, verified));
     for (const entry of entriesWithLines.reverse()) {
       const line = verified.get(entry);
       if (line === undefined) page.unverified += 1;
-      else page.oldest = earlierOf(page.oldest, line.at);
+      else page.oldest = pickEarlierTimestamp(page.oldest, line.at);
       if (line?.item !== undefined) page.items.push(line.item);
       if (page.items.length === limit) return stopAt(part, entry.from);
     }
@@ -128,16 +143,17 @@ async function readPage<T>(
   }
   const [first] = files;
   if (!search.withPosition || first?.isStart) return page;
-  if (first === undefined || pageStart === undefined) return { ...page, position: search.position ?? NEWEST };
+  if (first === undefined || pageStart === undefined)
+    return { ...page, position: search.position ?? NEWEST_POSITION };
   return { ...page, ...(await buildPositionField({ journal: first.journal, offset: 0 })) };
 }
 
 /** Finds where the page begins. Returns undefined if the log does not go back that far. */
 async function findPageStart(
   files: readonly LogFile[],
-  { after, position }: Pick<NewestSearch<unknown>, 'after' | 'position'>,
+  { after, position }: Pick<NewestEventsSearch<unknown>, 'after' | 'position'>,
   deadlineMs: number,
-): Promise<Place | undefined> {
+): Promise<JournalLocation | undefined> {
   const [, id, offset] = /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after ?? '') ?? [];
   // Cursors from earlier releases identify the file by its head.
   const cursorFile = files.findLast((file) => file.id === id || file.head === id);
@@ -150,19 +166,20 @@ async function findPageStart(
   const journals = files.map(({ journal }) => journal);
   const journal = journals.at(-1);
   if (journal === undefined) return undefined;
-  if (position === undefined || position === NEWEST) return { journal, offset: Number.POSITIVE_INFINITY };
-  while (!(await hasReached(journals, position))) {
+  if (position === undefined || position === NEWEST_POSITION)
+    return { journal, offset: Number.POSITIVE_INFINITY };
+  while (!(await hasReachedPosition(journals, position))) {
     if (performance.now() > deadlineMs)
       throw new ColonnadeError('unavailable', 'the audit log is still catching up; try again shortly');
     await sleep(CATCH_UP_POLL_MS);
   }
-  return placeOf(journals, position);
+  return findJournalLocation(journals, position);
 }
 
 async function* readBlocks(
   files: readonly LogFile[],
-  pageStart: Place | undefined,
-  cache: KnownStretches | undefined,
+  pageStart: JournalLocation | undefined,
+  cache: StretchCache | undefined,
 ): AsyncGenerator<Block> {
   const count = files.findIndex(({ journal }) => journal === pageStart?.journal) + 1;
   for (const file of files.slice(0, count).reverse()) {
@@ -189,7 +206,7 @@ async function readHeaders(listing: Listing): Promise<LogFile[]> {
 
 async function readHeader(journal: string): Promise<FileHeader | undefined> {
   for await (const line of readRawLines(journal)) {
-    const header = tryHeader(line);
+    const header = tryParseHeader(line);
     const isStart = header?.seq === 0 && header.previous === '';
     return header && { id: hash('sha256', line.bytes, 'hex'), head: header.head, isStart };
   }
@@ -248,7 +265,7 @@ async function readEntries(
 async function readVerifiedLines<T>(
   log: string,
   entries: readonly JournalEntry[],
-  { pick, skip }: NewestSearch<T>,
+  { pick, skip }: NewestEventsSearch<T>,
 ): Promise<Map<JournalEntry, VerifiedLine<T>>> {
   const verified = new Map<JournalEntry, VerifiedLine<T>>();
   if (entries.length === 0) return verified;
@@ -259,9 +276,9 @@ async function readVerifiedLines<T>(
     if (offset >= end) break;
     const entry = byStart.get(offset);
     offset += bytes.length + 1;
-    if (entry === undefined || nextHead(entry.before.head, entry.record, bytes) !== entry.record.head)
+    if (entry === undefined || computeNextHead(entry.before.head, entry.record, bytes) !== entry.record.head)
       continue;
-    const parsed = readEvent(bytes);
+    const parsed = parseAuditEvent(bytes);
     if (!parsed.ok) {
       verified.set(entry, { item: undefined, at: '', isRoutine: true });
       continue;
@@ -269,7 +286,7 @@ async function readVerifiedLines<T>(
     const isRoutine = skip?.isRoutine(parsed.event) === true;
     verified.set(entry, {
       item: isRoutine ? undefined : pick(parsed.event),
-      at: statedTime(parsed.event),
+      at: getEventTimestamp(parsed.event),
       isRoutine,
     });
   }
@@ -282,8 +299,8 @@ async function readVerifiedLines<T>(
 function groupRoutineStretches(
   entries: readonly JournalEntry[],
   verified: ReadonlyMap<JournalEntry, VerifiedLine<unknown>>,
-): Stretch[] {
-  const stretches: Stretch[] = [];
+): RoutineStretch[] {
+  const stretches: RoutineStretch[] = [];
   for (const entry of entries) {
     const { record, from, to, before } = entry;
     const line = verified.get(entry);

@@ -2,8 +2,8 @@
 // themselves can therefore prove that they are too old for a search, but looking at their timestamps is far cheaper than
 // verifying and parsing them.
 import { type LogPart, readChunks, readRawLines } from './files.ts';
-import { nextHead } from './journal.ts';
-import { firstFrom, lastBefore, type PlacedRecord } from './position.ts';
+import { computeNextHead } from './journal.ts';
+import { findLastRecordBefore, type RecordWithOffset, readFirstRecordFrom } from './position.ts';
 
 /** Matches a timestamp, or else anything that could be one in an unusual spelling, such as an escaped letter. */
 const TIMESTAMP = /"stageTimestamp"(?::"([\w:.+-]*)")?|\\u00[4-7]/gu;
@@ -18,24 +18,27 @@ const NEWLINE = 0x0a;
 export async function findOldLines(
   { log, journal }: LogPart & { log: string },
   sinceMs: number,
-): Promise<PlacedRecord | 'all' | undefined> {
+): Promise<RecordWithOffset | 'all' | undefined> {
   if (journal === undefined) return undefined;
   const firstRecentOffset = await findTimestamp(log, (timeMs) => timeMs >= sinceMs);
   const storedBeforeNs = sinceMs * 1e6;
-  const last = await lastBefore(
+  const last = await findLastRecordBefore(
     journal,
     ({ end, storedAtNs }) => end <= firstRecentOffset && storedAtNs < storedBeforeNs,
   );
   if (last === undefined) return undefined;
-  if (firstRecentOffset === Number.POSITIVE_INFINITY && !(await firstFrom(journal, last.offset + 1)))
+  if (
+    firstRecentOffset === Number.POSITIVE_INFINITY &&
+    !(await readFirstRecordFrom(journal, last.offset + 1))
+  )
     return 'all';
   if (log.endsWith('.gz')) return undefined;
   // Verify one of the old lines, because the journal's offsets are wrong if earlier lines were added or removed.
-  const lastSkipped = await lastBefore(journal, ({ end }) => end < last.end);
-  const next = lastSkipped && (await firstFrom(journal, lastSkipped.offset + 1));
+  const lastSkipped = await findLastRecordBefore(journal, ({ end }) => end < last.end);
+  const next = lastSkipped && (await readFirstRecordFrom(journal, lastSkipped.offset + 1));
   if (lastSkipped === undefined || next === undefined) return undefined;
   for await (const { bytes } of readRawLines(log, lastSkipped.end))
-    return nextHead(lastSkipped.head, next, bytes) === next.head ? lastSkipped : undefined;
+    return computeNextHead(lastSkipped.head, next, bytes) === next.head ? lastSkipped : undefined;
   return undefined;
 }
 

@@ -1,27 +1,27 @@
 // Two logs of one stream hold the same records in different files. A position identifies a record in either log.
 import { stat } from 'node:fs/promises';
 import type { StreamPosition as Position } from '@colonnade/contracts';
-import { listReadable, readRawLines, tryHeader } from './files.ts';
+import { listReadableLogParts, readRawLines, tryParseHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
 /** Enough for about ten records. */
 const TAIL_BYTES = 1024;
 
 /** A byte offset in a journal. */
-export type Place = { journal: string; offset: number };
+export type JournalLocation = { journal: string; offset: number };
 
-export type PlacedRecord = JournalRecord & { offset: number };
+export type RecordWithOffset = JournalRecord & { offset: number };
 
 /**
  * Returns the position of the first record at or after a place, or undefined if there is none yet.
  * @param journals all journals of the log, oldest first
  */
-export async function positionAt(
+export async function findStreamPosition(
   journals: readonly string[],
-  location: Place,
+  location: JournalLocation,
 ): Promise<Position | undefined> {
   for (const journal of journals.slice(journals.indexOf(location.journal))) {
-    const record = await firstFrom(journal, journal === location.journal ? location.offset : 0);
+    const record = await readFirstRecordFrom(journal, journal === location.journal ? location.offset : 0);
     if (record === undefined) continue;
     let index = 0;
     for await (const { offset } of readRecordsFrom(
@@ -44,9 +44,12 @@ export async function positionAt(
  * number, and the timestamp is used only if the file does not contain the record.
  * @param journals all journals of the log, oldest first
  */
-export async function placeOf(journals: readonly string[], position: Position): Promise<Place | undefined> {
+export async function findJournalLocation(
+  journals: readonly string[],
+  position: Position,
+): Promise<JournalLocation | undefined> {
   for (const journal of journals.toReversed()) {
-    const first = await firstFrom(journal, 0);
+    const first = await readFirstRecordFrom(journal, 0);
     if (first === undefined || (first.seq > position.seq && first.storedAtNs >= position.storedAtNs))
       continue;
     const offset = await findRecordOffset(journal, position);
@@ -58,16 +61,16 @@ export async function placeOf(journals: readonly string[], position: Position): 
 }
 
 /** Whether the log has been written up to a position. Until then, a search that resumed there would skip records. */
-export async function hasReached(journals: readonly string[], position: Position): Promise<boolean> {
+export async function hasReachedPosition(journals: readonly string[], position: Position): Promise<boolean> {
   const isEarlier = ({ seq, storedAtNs }: JournalRecord) =>
     seq < position.seq && storedAtNs < position.storedAtNs;
   for (const journal of journals.toReversed()) {
-    if (await firstFrom(journal, await bisect(journal, isEarlier))) return true;
-    if (await firstFrom(journal, 0)) return false;
+    if (await readFirstRecordFrom(journal, await bisect(journal, isEarlier))) return true;
+    if (await readFirstRecordFrom(journal, 0)) return false;
   }
   // An empty log counts as caught up if it begins after the position.
   for await (const line of readRawLines(journals[0] ?? ''))
-    return (tryHeader(line)?.seq ?? 0) >= position.seq;
+    return (tryParseHeader(line)?.seq ?? 0) >= position.seq;
   return false;
 }
 
@@ -88,13 +91,13 @@ async function findRecordOffset(
 }
 
 /** Returns the offset of the first record for which `isBefore` is false, or else the size of the journal. */
-async function bisect(journal: string, isBefore: (record: PlacedRecord) => boolean): Promise<number> {
+async function bisect(journal: string, isBefore: (record: RecordWithOffset) => boolean): Promise<number> {
   let low = 0;
   let high = (await stat(journal)).size;
   let offset = high;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const record = await firstFrom(journal, middle);
+    const record = await readFirstRecordFrom(journal, middle);
     if (record !== undefined && isBefore(record)) low = record.offset + 1;
     else [high, offset] = [middle, record?.offset ?? offset];
   }
@@ -102,11 +105,11 @@ async function bisect(journal: string, isBefore: (record: PlacedRecord) => boole
 }
 
 /** Returns the last record for which `isBefore` is true. If the records are not in order, it may return an earlier one. */
-export async function lastBefore(
+export async function findLastRecordBefore(
   journal: string,
   isBefore: (record: JournalRecord) => boolean,
-): Promise<PlacedRecord | undefined> {
-  let last: PlacedRecord | undefined;
+): Promise<RecordWithOffset | undefined> {
+  let last: RecordWithOffset | undefined;
   await bisect(journal, (record) => {
     if (isBefore(record)) last = record;
     return last === record;
@@ -118,27 +121,30 @@ export async function lastBefore(
  * Returns when the stream stored the log's last record, in epoch milliseconds, or 0 if the log is empty.
  * @throws ColonnadeError `not_found` if there is no log
  */
-export async function lastStoredMs(logPath: string): Promise<number> {
-  for (const { journal } of (await listReadable(logPath)).toReversed()) {
-    const last = journal && (await lastBefore(journal, () => true));
+export async function readLastStoredMs(logPath: string): Promise<number> {
+  for (const { journal } of (await listReadableLogParts(logPath)).toReversed()) {
+    const last = journal && (await findLastRecordBefore(journal, () => true));
     if (last) return Number(last.storedAtNs / 1_000_000n);
   }
   return 0;
 }
 
 /** Reads only the end of a journal, so it returns undefined if that holds nothing but gap records or damage. */
-export async function lastRecord(journal: string): Promise<PlacedRecord | undefined> {
+export async function readLastRecord(journal: string): Promise<RecordWithOffset | undefined> {
   const { size } = await stat(journal);
   return (await Array.fromAsync(readRecordsFrom(journal, size - TAIL_BYTES))).at(-1);
 }
 
-export async function firstFrom(journal: string, from: number): Promise<PlacedRecord | undefined> {
+export async function readFirstRecordFrom(
+  journal: string,
+  from: number,
+): Promise<RecordWithOffset | undefined> {
   for await (const record of readRecordsFrom(journal, from)) return record;
   return undefined;
 }
 
 /** Yields the records that begin at or after a byte offset. Gap records are left out, because each log has its own. */
-async function* readRecordsFrom(journal: string, from: number): AsyncGenerator<PlacedRecord> {
+async function* readRecordsFrom(journal: string, from: number): AsyncGenerator<RecordWithOffset> {
   const start = Math.max(0, from - 1);
   let offset = start;
   for await (const { bytes, ended } of readRawLines(journal, start)) {

@@ -9,7 +9,7 @@ export type ParsedEvent = Readonly<Record<string, unknown>> & {
 };
 
 /** One event from a message with its original bytes, or the reason why the bytes are not a valid event. */
-export type ReadEvent =
+export type EventParseResult =
   | { ok: true; event: ParsedEvent; text: string; bytes: Uint8Array }
   | { ok: false; reason: DeadLetterReason; detail: string; bytes: Uint8Array };
 
@@ -22,16 +22,16 @@ const LEVELS: ReadonlySet<unknown> = new Set(AUDIT_LEVELS);
  * passes through here. But it loses number types, so backends must write or send the original bytes and never serialize
  * the view.
  */
-export function readMessage(payload: Uint8Array): ReadEvent[] {
+export function parseAuditMessage(payload: Uint8Array): EventParseResult[] {
   const result = parse(payload);
   if (!result.ok) return [{ ...result, bytes: payload }];
   const { parsed, text } = result;
   if (!isEventList(parsed)) return [validateEvent(parsed, text, payload)];
-  return sliceItems(text).map((item) => validateEvent(JSON.parse(item), item, Buffer.from(item)));
+  return sliceEventListItems(text).map((item) => validateEvent(JSON.parse(item), item, Buffer.from(item)));
 }
 
 /** Like readMessage, but for a single event. */
-export function readEvent(payload: Uint8Array): ReadEvent {
+export function parseAuditEvent(payload: Uint8Array): EventParseResult {
   const result = parse(payload);
   return result.ok ? validateEvent(result.parsed, result.text, payload) : { ...result, bytes: payload };
 }
@@ -55,7 +55,7 @@ function isEventList(parsed: unknown): boolean {
   return kind === 'EventList' && apiVersion === 'audit.k8s.io/v1' && Array.isArray(items);
 }
 
-function validateEvent(parsed: unknown, text: string, bytes: Uint8Array): ReadEvent {
+function validateEvent(parsed: unknown, text: string, bytes: Uint8Array): EventParseResult {
   const problem = findEventProblem(parsed);
   if (problem !== undefined) return { ok: false, reason: 'not_an_event', detail: problem, bytes };
   return { ok: true, event: parsed as ParsedEvent, text, bytes };
@@ -84,7 +84,7 @@ const COLON = 0x3a;
  * separately.
  * @param text a valid JSON object; it is not validated here
  */
-export function sliceItems(text: string): string[] {
+export function sliceEventListItems(text: string): string[] {
   const items: string[] = [];
   let depth = 0;
   let key = '';

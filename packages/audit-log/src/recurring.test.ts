@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ParsedEvent } from './read-message.ts';
-import { isRecurring } from './recurring.ts';
+import { isRecurringWrite } from './recurring.ts';
 
 const CLUSTER = { 'colonnade/cluster': 'prod' };
 
@@ -15,7 +15,7 @@ function isRecurringRequest(request: string, annotations: object, code = 200): b
     responseStatus: { code },
     annotations,
   };
-  return isRecurring(event as unknown as ParsedEvent);
+  return isRecurringWrite(event as unknown as ParsedEvent);
 }
 
 test('only successful writes that programs repeat by themselves are recurring', () => {

@@ -1,5 +1,5 @@
 import type { ParsedEvent } from './read-message.ts';
-import { isUnchanged, originOf, summarise } from './summarise.ts';
+import { getEventOrigin, isUnchanged, summarizeEvent } from './summarise.ts';
 
 /** Workloads make these requests all day, and none of them changes the estate. */
 const WORKLOAD_RESOURCES: ReadonlySet<string> = new Set([
@@ -16,10 +16,11 @@ const COMPONENT_RESOURCES =
 const HUMAN_SYSTEM_USERS: ReadonlySet<string> = new Set(['system:anonymous', 'system:admin']);
 
 /** Whether a successful write is one that programs repeat by themselves, such as the renewal of a lease. */
-export function isRecurring(event: ParsedEvent): boolean {
-  const { kind, verb, resource, user } = summarise(event);
+export function isRecurringWrite(event: ParsedEvent): boolean {
+  const { kind, verb, resource, user } = summarizeEvent(event);
   if (kind !== 'change' || verb.startsWith('delete')) return false;
-  if (originOf(event).cluster === undefined) return isUnchanged(event) || WORKLOAD_RESOURCES.has(resource);
+  if (getEventOrigin(event).cluster === undefined)
+    return isUnchanged(event) || WORKLOAD_RESOURCES.has(resource);
   // Leader election renews a lease under whatever name the program's kubeconfig has.
   if (resource === 'leases' && verb === 'update') return user !== 'system:anonymous';
   return user.startsWith('system:') && !HUMAN_SYSTEM_USERS.has(user) && COMPONENT_RESOURCES.test(resource);

@@ -1,9 +1,9 @@
 import type { JournalHeader, JournalRecord } from './journal.ts';
-import { readEvent } from './read-message.ts';
+import { parseAuditEvent } from './read-message.ts';
 import type { ChainPoint } from './verification.ts';
 
 /** Checks that a file continues the previous one: the heads match, and no sequence number is skipped. */
-export function judgeHeader(
+export function checkHeaderContinuity(
   before: ChainPoint | undefined,
   header: JournalHeader,
 ): 'chain_broken' | 'sequence_jump' | undefined {
@@ -13,7 +13,7 @@ export function judgeHeader(
 }
 
 /** Checks a file's first record, which must report any change of stream or numbering since the previous file. */
-export function judgeFirst(
+export function checkFirstRecord(
   before: ChainPoint | undefined,
   header: JournalHeader,
   { kind }: JournalRecord,
@@ -24,7 +24,7 @@ export function judgeFirst(
 }
 
 /** Whether this is the gap record that opens the very first file and accounts for earlier records. */
-export function isBeginning(header: JournalHeader, { kind, seq }: JournalRecord): boolean {
+export function isOpeningGap(header: JournalHeader, { kind, seq }: JournalRecord): boolean {
   return header.previous === '' && kind === 'g' && seq === header.seq;
 }
 
@@ -53,7 +53,7 @@ export function followsPrevious(
  * @param range undefined to accept any range, as for a record about the file itself
  */
 function isGapLine(line: string, range: { from: number; to: number } | undefined): boolean {
-  const parsed = readEvent(Buffer.from(line));
+  const parsed = parseAuditEvent(Buffer.from(line));
   // The legacy line format does not include the range.
   if (!parsed.ok) return line.includes(' method="gap" ');
   const { verb, objectRef } = parsed.event;

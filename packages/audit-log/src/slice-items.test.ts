@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sliceItems } from './read-message.ts';
+import { sliceEventListItems } from './read-message.ts';
 
 const cases: [string, string[]][] = [
   ['{"items":[]}', []],
@@ -17,7 +17,7 @@ const cases: [string, string[]][] = [
 for (const [text, items] of cases) {
   test(text, () =>
     assert.deepEqual(
-      sliceItems(text).map((item) => item.trim()),
+      sliceEventListItems(text).map((item) => item.trim()),
       items,
     ),
   );

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noteStretches, type Stretch } from './stretches.ts';
+import { type RoutineStretch, recordStretches } from './stretches.ts';
 
-function buildStretch(from: number, to: number, headBefore = `head ${from}`): Stretch {
+function buildStretch(from: number, to: number, headBefore = `head ${from}`): RoutineStretch {
   const last = { kind: 'e', seq: to, storedAtNs: 1n, end: to, head: `head ${to}` } as const;
   return { from, to, headBefore, last, oldest: '' };
 }
 
 /** Notes each list of stretches in turn, and returns the ranges that are remembered. */
-function remember(...batches: Stretch[][]): string[] | undefined {
-  const cache = new Map<string, readonly Stretch[]>();
-  for (const stretches of batches) noteStretches(cache, 'file', stretches);
+function remember(...batches: RoutineStretch[][]): string[] | undefined {
+  const cache = new Map<string, readonly RoutineStretch[]>();
+  for (const stretches of batches) recordStretches(cache, 'file', stretches);
   return cache.get('file')?.map(({ from, to }) => `${from}-${to}`);
 }
 

@@ -1,11 +1,11 @@
 import { open, stat } from 'node:fs/promises';
 import { clipText, LIMITS } from '@colonnade/contracts';
-import { isUnreadable } from './files.ts';
+import { isUnreadableFileError } from './files.ts';
 import { formatRecord, type JournalRecord } from './journal.ts';
 import type { ParsedEvent } from './read-message.ts';
 
 /** A run of consecutive routine records in a journal, which a search for other records can skip. */
-export type Stretch = {
+export type RoutineStretch = {
   /** Byte offsets in the journal. `to` is exclusive. */
   from: number;
   to: number;
@@ -23,26 +23,26 @@ export type Stretch = {
  * A cache of each log file's stretches, in order. An uncompressed file's key is its `device:inode`. Entries may be
  * evicted at any time.
  */
-export type KnownStretches = {
-  get(file: string): readonly Stretch[] | undefined;
-  set(file: string, stretches: readonly Stretch[]): unknown;
+export type StretchCache = {
+  get(file: string): readonly RoutineStretch[] | undefined;
+  set(file: string, stretches: readonly RoutineStretch[]): unknown;
 };
 
 /** The minimum size of a useful stretch, about 40 records. Anything shorter is as cheap to read as to skip. */
 const MIN_STRETCH_BYTES = 4096;
 
 /** Returns the event's timestamp, or an empty string. */
-export function statedTime({ stageTimestamp: timestamp }: ParsedEvent): string {
+export function getEventTimestamp({ stageTimestamp: timestamp }: ParsedEvent): string {
   return typeof timestamp === 'string' ? clipText(timestamp, LIMITS.auditSearchChars) : '';
 }
 
 /** Returns the earlier of two timestamps, ignoring empty ones. */
-export function earlierOf(first: string, second: string): string {
+export function pickEarlierTimestamp(first: string, second: string): string {
   return first === '' || (second !== '' && second < first) ? second : first;
 }
 
 /** Appends a stretch to a list, merging it with the last one if they are adjacent in both the journal and the chain. */
-export function appendStretch(stretches: Stretch[], next: Stretch): void {
+export function appendStretch(stretches: RoutineStretch[], next: RoutineStretch): void {
   const previous = stretches.at(-1);
   if (previous?.to !== next.from || previous.last.head !== next.headBefore) {
     stretches.push(next);
@@ -50,14 +50,24 @@ export function appendStretch(stretches: Stretch[], next: Stretch): void {
   }
   const { from, headBefore, oldest } = previous;
   const { to, last } = next;
-  stretches[stretches.length - 1] = { from, to, headBefore, last, oldest: earlierOf(oldest, next.oldest) };
+  stretches[stretches.length - 1] = {
+    from,
+    to,
+    headBefore,
+    last,
+    oldest: pickEarlierTimestamp(oldest, next.oldest),
+  };
 }
 
 /**
  * Remembers stretches of a file.
  * @param newStretches must be in order and already merged by `appendStretch`
  */
-export function noteStretches(cache: KnownStretches, file: string, newStretches: readonly Stretch[]): void {
+export function recordStretches(
+  cache: StretchCache,
+  file: string,
+  newStretches: readonly RoutineStretch[],
+): void {
   // Drop short stretches, because nearly every write produces one and each addition copies the list. Keep the first and
   // last, which can still grow.
   const useful = newStretches.filter(
@@ -66,16 +76,19 @@ export function noteStretches(cache: KnownStretches, file: string, newStretches:
   if (useful.length > 0) cache.set(file, useful.reduce(insertStretch, cache.get(file) ?? []));
 }
 
-function isLong({ from, to }: Stretch): boolean {
+function isLong({ from, to }: RoutineStretch): boolean {
   return to - from >= MIN_STRETCH_BYTES;
 }
 
-function insertStretch(stretches: readonly Stretch[], added: Stretch): readonly Stretch[] {
+function insertStretch(
+  stretches: readonly RoutineStretch[],
+  added: RoutineStretch,
+): readonly RoutineStretch[] {
   const index = stretches.findLastIndex(({ from }) => from < added.to) + 1;
   // The writer or another search has already noted this range.
   if ((stretches[index - 1]?.to ?? 0) > added.from) return stretches;
   const [start, end] = [Math.max(0, index - 1), index + 1];
-  const joined: Stretch[] = [];
+  const joined: RoutineStretch[] = [];
   for (const stretch of [...stretches.slice(start, index), added, ...stretches.slice(index, end)])
     appendStretch(joined, stretch);
   // Keep a short stretch only if it includes the one just added, because that one may still grow.
@@ -88,18 +101,18 @@ function insertStretch(stretches: readonly Stretch[], added: Stretch): readonly 
 /** A view of one file's known stretches, used by a single search. */
 export type FileStretches = {
   /** Returns the last stretch that begins before this journal offset, provided that the files still contain it. */
-  findBefore(end: number): Promise<Stretch | undefined>;
-  note(newStretches: readonly Stretch[]): void;
+  findBefore(end: number): Promise<RoutineStretch | undefined>;
+  note(newStretches: readonly RoutineStretch[]): void;
 };
 
 type Files = { log: string; journal: string };
 
 /** Returns undefined if the log is gone. The error is reported later, when its lines are read. */
-export async function openStretches(cache: KnownStretches, files: Files): Promise<FileStretches | undefined> {
+export async function openStretches(cache: StretchCache, files: Files): Promise<FileStretches | undefined> {
   const file = await readCacheKey(files.log).catch(ignoreUnreadableError);
   if (file === undefined) return undefined;
   let stretches = cache.get(file) ?? [];
-  let verifiedStretch: Stretch | undefined;
+  let verifiedStretch: RoutineStretch | undefined;
   return {
     async findBefore(end) {
       const stretch = stretches.findLast(({ from }) => from < end);
@@ -112,7 +125,7 @@ export async function openStretches(cache: KnownStretches, files: Files): Promis
       cache.set(file, stretches);
       return undefined;
     },
-    note: (newStretches) => noteStretches(cache, file, newStretches),
+    note: (newStretches) => recordStretches(cache, file, newStretches),
   };
 }
 
@@ -125,7 +138,7 @@ async function readCacheKey(log: string): Promise<string> {
   return log.endsWith('.gz') ? `${dev}:${ino}:${size}:${mtimeNs}` : `${dev}:${ino}`;
 }
 
-async function isStretchIntact({ to, last }: Stretch, { log, journal }: Files): Promise<boolean> {
+async function isStretchIntact({ to, last }: RoutineStretch, { log, journal }: Files): Promise<boolean> {
   if (!log.endsWith('.gz') && (await stat(log)).size < last.end) return false;
   const expected = Buffer.from(formatRecord(last), 'latin1');
   await using handle = await open(journal);
@@ -134,5 +147,5 @@ async function isStretchIntact({ to, last }: Stretch, { log, journal }: Files): 
 }
 
 function ignoreUnreadableError(error: unknown): undefined {
-  if (!isUnreadable(error)) throw error;
+  if (!isUnreadableFileError(error)) throw error;
 }

@@ -31,7 +31,7 @@ const WRITE_VERBS: ReadonlySet<string> = new Set(['create', 'update', 'patch', '
 const REVEAL_RESOURCES: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal']);
 
 /** Whether this is the final event for its request. Searches return only final events. */
-export function isFinished({ stage }: ParsedEvent): boolean {
+export function isFinalEvent({ stage }: ParsedEvent): boolean {
   return FINAL_STAGES.has(stage);
 }
 
@@ -39,17 +39,19 @@ export function isFinished({ stage }: ParsedEvent): boolean {
  * Whether the event is irrelevant to searches for notable requests or reveals. The writer calls this too, so it must
  * never throw.
  */
-export function isRoutine(event: ParsedEvent): boolean {
-  return !isFinished(event) || (classifyEvent(event) === 'read' && !REVEAL_RESOURCES.has(getResource(event)));
+export function isRoutineEvent(event: ParsedEvent): boolean {
+  return (
+    !isFinalEvent(event) || (classifyEvent(event) === 'read' && !REVEAL_RESOURCES.has(getResource(event)))
+  );
 }
 
 /** Whether a search with this filter can ignore all routine events. */
-export function excludesRoutine(kind: string | undefined, resource: string | undefined): boolean {
+export function canSkipRoutineEvents(kind: string | undefined, resource: string | undefined): boolean {
   return (kind ?? 'read') !== 'read' || REVEAL_RESOURCES.has(resource ?? '');
 }
 
 /** Summarizes an event. Records also come from Kubernetes, so no field is assumed to have the right type. */
-export function summarise(event: ParsedEvent): AuditEntry {
+export function summarizeEvent(event: ParsedEvent): AuditEntry {
   const { objectRef: object } = event;
   // The ID of a newly created object appears only in the response's location.
   const createdId = unescapePath(
@@ -73,7 +75,7 @@ export function summarise(event: ParsedEvent): AuditEntry {
 }
 
 /** Names the Kubernetes cluster that sent the event, if one did. */
-export function originOf({ annotations }: ParsedEvent): Pick<AuditEntry, 'cluster'> {
+export function getEventOrigin({ annotations }: ParsedEvent): Pick<AuditEntry, 'cluster'> {
   const cluster = getStringField(annotations, AUDIT_CLUSTER);
   return cluster === '' ? {} : { cluster };
 }
@@ -83,7 +85,7 @@ export function isUnchanged({ annotations }: ParsedEvent): boolean {
 }
 
 /** Returns the annotations that say what a write did and why. */
-export function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
+export function getEventNotes({ annotations }: ParsedEvent): AuditEntry['notes'] {
   const [repository, commit] = [
     getStringField(annotations, AUDIT_REPOSITORY),
     getStringField(annotations, AUDIT_COMMIT),
@@ -101,7 +103,7 @@ export function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
 }
 
 /** Returns the outcome of a change, along with the other details in its record. */
-export function outcomeOf(event: ParsedEvent): Pick<AuditEntry, 'outcome' | 'facts'> {
+export function getEventOutcome(event: ParsedEvent): Pick<AuditEntry, 'outcome' | 'facts'> {
   const { annotations } = event;
   const [proposal, author] = [
     getStringField(annotations, AUDIT_PROPOSAL),
@@ -133,13 +135,13 @@ function getEventFacts({ annotations }: ParsedEvent): AuditEntry['facts'] {
 }
 
 /** Returns the environments that a merge's record names. The list is not shortened further, because each one counts. */
-export function pillarenvOf({ annotations }: ParsedEvent): string {
+export function getEventPillarenv({ annotations }: ParsedEvent): string {
   const pillarenv = getField(annotations, 'colonnade/pillarenv');
   return typeof pillarenv === 'string' ? clipText(pillarenv, MAX_PILLARENV_CHARS) : '';
 }
 
 /** Returns the version and fields that a reveal showed, if its record has them. */
-export function revealedBy({ annotations }: ParsedEvent): {
+export function getRevealDetails({ annotations }: ParsedEvent): {
   revealed?: { clock: number; fields?: string[] };
 } {
   const clock = Number(getStringField(annotations, AUDIT_REVEALED_CLOCK));

@@ -2,7 +2,7 @@
 export type ChainPoint = { stream: string; seq: number; storedAtNs: bigint; head: string };
 
 /** The first problem that verification found, and its location. */
-export type Fault = {
+export type ChainViolation = {
   file: string;
   /** The 1-based line number, or 0 for the file as a whole. */
   line: number;
@@ -36,7 +36,7 @@ export type Fault = {
 /** A stream sequence number and the time of its record, in RFC 3339. */
 export type LogPoint = { seq: number; time: string };
 
-export type Verification = {
+export type LogVerification = {
   /** The number of lines that match the chain. */
   lines: number;
   anchors: number;
@@ -55,5 +55,5 @@ export type Verification = {
   earlier?: 'deleted' | 'elsewhere';
   /** The files whose journal exists but whose log was moved or deleted. */
   withoutLog: string[];
-  fault: Fault | undefined;
+  fault: ChainViolation | undefined;
 };

@@ -1,13 +1,19 @@
 import { stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AnchorCheck } from './compare-anchors.ts';
-import { type LogPart, type RawLine, readRawLines, tryHeader } from './files.ts';
-import { type JournalHeader, type JournalRecord, nextHead, parseRecord, readRemoval } from './journal.ts';
-import { followsPrevious, isBeginning, judgeFirst, judgeHeader } from './sequence.ts';
-import type { ChainPoint, Fault, Verification } from './verification.ts';
+import { type LogPart, type RawLine, readRawLines, tryParseHeader } from './files.ts';
+import {
+  computeNextHead,
+  type JournalHeader,
+  type JournalRecord,
+  parseRecord,
+  parseRemovalHead,
+} from './journal.ts';
+import { checkFirstRecord, checkHeaderContinuity, followsPrevious, isOpeningGap } from './sequence.ts';
+import type { ChainPoint, ChainViolation, LogVerification } from './verification.ts';
 
 /** The state of a verification walk across the files of a log. */
-export type Walk = {
+export type VerificationWalk = {
   /** Where the previous file ended. */
   before: ChainPoint | undefined;
   /** The start of the first file whose log exists. */
@@ -47,18 +53,18 @@ const MAX_POLLS = 60;
 export async function verifyPart(
   part: LogPart,
   isActive: boolean,
-  walk: Walk,
-  result: Verification,
+  walk: VerificationWalk,
+  result: LogVerification,
 ): Promise<ChainPoint | undefined> {
   const { before } = walk;
-  const fail = (what: Fault['what'], line: number, seq: number, detail?: string): undefined => {
+  const fail = (what: ChainViolation['what'], line: number, seq: number, detail?: string): undefined => {
     result.fault = { file: part.name, line, seq, what, ...(detail === undefined ? {} : { detail }) };
   };
   if (part.journal === undefined) return (await needsJournal(part)) ? fail('file_unvouched', 0, 0) : before;
   const first = (await readRawLines(part.journal).next()).value as RawLine | undefined;
-  const header = tryHeader(first);
+  const header = tryParseHeader(first);
   if (first === undefined || header === undefined) return fail('journal_broken', 0, 0);
-  const violation = judgeHeader(before, header);
+  const violation = checkHeaderContinuity(before, header);
   if (violation !== undefined) return fail(violation, 0, header.seq);
   const { head, seq, stream, stored_at_ns } = header;
   const point: ChainPoint = { head, seq, stream, storedAtNs: BigInt(stored_at_ns) };
@@ -110,9 +116,9 @@ async function walkRecords(
   part: WalkedPart,
   header: JournalHeader,
   progress: PartProgress,
-  walk: Walk,
-  result: Verification,
-): Promise<Fault['what'] | undefined> {
+  walk: VerificationWalk,
+  result: LogVerification,
+): Promise<ChainViolation['what'] | undefined> {
   const records = readRawLines(part.journal, progress.journalEnd);
   const lines = part.log === undefined ? undefined : readRawLines(part.log, progress.end);
   try {
@@ -142,28 +148,28 @@ async function verifyRecord(
   lines: AsyncGenerator<RawLine> | undefined,
   header: JournalHeader,
   progress: PartProgress,
-  walk: Walk,
-  result: Verification,
-): Promise<Fault['what'] | undefined> {
+  walk: VerificationWalk,
+  result: LogVerification,
+): Promise<ChainViolation['what'] | undefined> {
   const { place, last } = progress;
   const previousSeq = place.seq;
   const isFirstRecord = last === undefined;
   if (record.kind !== 's') progress.number += 1;
   progress.place = { ...place, seq: record.seq };
-  const { what, line } = await compareLine(lines, record, place.head, progress.end);
+  const { what, line } = await checkNextLine(lines, record, place.head, progress.end);
   if (what !== undefined) return what;
   if (record.kind !== 's' && line === undefined && !acceptMissingLog(part, progress, walk))
     return 'file_missing';
   if (line !== undefined) result.lines += 1;
-  const numberingViolation = isFirstRecord ? judgeFirst(walk.before, header, record) : undefined;
+  const numberingViolation = isFirstRecord ? checkFirstRecord(walk.before, header, record) : undefined;
   if (numberingViolation !== undefined) return numberingViolation;
   const text = record.kind === 'g' ? line?.toString('utf8') : undefined;
   if (!followsPrevious(previousSeq, last, record, text)) return 'sequence_jump';
   const skipsSequences = record.kind === 'g' && record.seq > previousSeq;
   if (skipsSequences) walk.check.leaps(place, record.seq);
-  const keptFrom = text === undefined ? undefined : readRemoval(text);
+  const keptFrom = text === undefined ? undefined : parseRemovalHead(text);
   if (keptFrom !== undefined) walk.removals.add(keptFrom);
-  if (isFirstRecord && isBeginning(header, record)) {
+  if (isFirstRecord && isOpeningGap(header, record)) {
     walk.check.beginsAfter(place);
     if (text !== undefined && place.seq > 0)
       result.earlier = text.includes('file_gone') ? 'deleted' : 'elsewhere';
@@ -186,7 +192,7 @@ async function verifyRecord(
 function acceptMissingLog(
   { name, growing }: WalkedPart,
   { number, place }: PartProgress,
-  walk: Walk,
+  walk: VerificationWalk,
 ): boolean {
   if (walk.opened !== undefined || growing) return false;
   walk.gone ??= { file: name, line: number, seq: place.seq };
@@ -194,12 +200,12 @@ function acceptMissingLog(
 }
 
 /** Checks the next line of a log against its journal record. */
-export async function compareLine(
+export async function checkNextLine(
   lines: AsyncGenerator<RawLine> | undefined,
   record: JournalRecord,
   head: string,
   end: number,
-): Promise<{ what?: Fault['what']; line?: Buffer }> {
+): Promise<{ what?: ChainViolation['what']; line?: Buffer }> {
   if (record.kind === 's') {
     return record.head === head && record.end === end ? {} : { what: 'journal_broken' };
   }
@@ -207,7 +213,7 @@ export async function compareLine(
   const next = await lines.next();
   if (next.done === true || !next.value.ended) return { what: 'line_missing' };
   const line = next.value.bytes;
-  if (nextHead(head, record, line) !== record.head) return { what: 'line_changed' };
+  if (computeNextHead(head, record, line) !== record.head) return { what: 'line_changed' };
   return record.end === end + line.length + 1 ? { line } : { what: 'journal_broken' };
 }
 

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { AuditAnchor } from '@colonnade/contracts';
 import { createAnchorCheck } from './compare-anchors.ts';
-import { isUnreadable, type LogPart, listLogParts } from './files.ts';
+import { isUnreadableFileError, type LogPart, listLogParts } from './files.ts';
 import { CHAIN_START } from './journal.ts';
-import type { ChainPoint, Fault, LogPoint, Verification } from './verification.ts';
-import { verifyPart, type Walk } from './verify-part.ts';
+import type { ChainPoint, ChainViolation, LogPoint, LogVerification } from './verification.ts';
+import { type VerificationWalk, verifyPart } from './verify-part.ts';
 
 /** The writer may rotate, compress or remove files during the walk, so the walk is attempted up to this many times. */
 const MAX_ATTEMPTS = 5;
@@ -20,7 +20,7 @@ const RETRY_DELAY_MS = 100;
  * @returns the results up to the first problem
  * @throws ColonnadeError `not_found` if the directory does not exist
  */
-export async function verifyLog(logPath: string, anchors: readonly AuditAnchor[]): Promise<Verification> {
+export async function verifyLog(logPath: string, anchors: readonly AuditAnchor[]): Promise<LogVerification> {
   for (let attempt = 1; ; attempt += 1) {
     const parts = await listLogParts(logPath);
     const result = await walkParts(logPath, parts, anchors);
@@ -34,16 +34,16 @@ async function walkParts(
   logPath: string,
   parts: readonly LogPart[],
   anchors: readonly AuditAnchor[],
-): Promise<Verification> {
+): Promise<LogVerification> {
   const anchorCheck = createAnchorCheck(anchors);
-  const walk: Walk = {
+  const walk: VerificationWalk = {
     before: undefined,
     opened: undefined,
     gone: undefined,
     removals: new Set(),
     check: anchorCheck,
   };
-  const result: Verification = {
+  const result: LogVerification = {
     lines: 0,
     anchors: 0,
     olderAnchors: 0,
@@ -56,7 +56,7 @@ async function walkParts(
     try {
       walk.before = await verifyPart(part, part === parts.at(-1), walk, result);
     } catch (error) {
-      if (!isUnreadable(error)) throw error;
+      if (!isUnreadableFileError(error)) throw error;
       result.fault = { file: part.name, line: 0, seq: walk.before?.seq ?? 0, what: 'file_unreadable' };
     }
     if (result.fault !== undefined) break;
@@ -70,7 +70,7 @@ async function walkParts(
 }
 
 /** Checks that the sink itself removed the missing oldest files, and recorded that in the files that are kept. */
-function checkLogStart({ opened, gone, removals }: Walk): Fault | undefined {
+function checkLogStart({ opened, gone, removals }: VerificationWalk): ChainViolation | undefined {
   if (opened !== undefined && (opened.head === CHAIN_START || removals.has(opened.head))) return undefined;
   if (gone !== undefined) return { ...gone, what: 'file_missing' };
   if (opened === undefined) return undefined;

@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
-import { type LogPart, listReadable, openJournal, type RawLine, readRawLines } from './files.ts';
-import { formatRecord, type JournalRecord, nextHead } from './journal.ts';
-import type { PlacedRecord } from './position.ts';
-import { compareLine } from './verify-part.ts';
+import { type LogPart, listReadableLogParts, openJournal, type RawLine, readRawLines } from './files.ts';
+import { computeNextHead, formatRecord, type JournalRecord } from './journal.ts';
+import type { RecordWithOffset } from './position.ts';
+import { checkNextLine } from './verify-part.ts';
 
 /** An inclusive range of stream sequence numbers, like the one in a gap record. */
 export type SequenceRange = { from: number; to: number };
@@ -11,7 +11,7 @@ export type SequenceRange = { from: number; to: number };
  * The number of lines in a file that do not match its journal. `lines` is undefined if the journal is missing or
  * invalid.
  */
-export type Skipped = { file: string; lines: number | undefined };
+export type SkippedLines = { file: string; lines: number | undefined };
 
 type ReadablePart = LogPart & { log: string };
 
@@ -22,10 +22,10 @@ type ReadablePart = LogPart & { log: string };
  * be in progress
  * @param after the record after which to begin, in a file that is not compressed
  */
-export async function* readVouched(
+export async function* readVerifiedLines(
   part: ReadablePart,
-  onSkipped: (skipped: Skipped) => void,
-  after?: PlacedRecord,
+  onSkipped: (skipped: SkippedLines) => void,
+  after?: RecordWithOffset,
 ): AsyncGenerator<{ record: JournalRecord; bytes: Buffer }> {
   const { name, journal } = part;
   if (journal === undefined) {
@@ -49,7 +49,7 @@ export async function* readVouched(
       const match = await findLine(
         lines,
         pending,
-        (bytes) => nextHead(previousHead, record, bytes) === record.head,
+        (bytes) => computeNextHead(previousHead, record, bytes) === record.head,
       );
       unmatchedRecords = match.bytes === undefined ? unmatchedRecords + 1 : 0;
       skipped += match.skipped;
@@ -94,7 +94,10 @@ async function findLine(
  * Reports how well a log matches its journal. `all`: every line in the journal is present, and any later lines are
  * ignored. `beginning`: the log ends early, like a copy made during a write. `else`: the log differs.
  */
-export async function fitsJournal(log: string, journal: string): Promise<'all' | 'beginning' | 'else'> {
+export async function compareWithJournal(
+  log: string,
+  journal: string,
+): Promise<'all' | 'beginning' | 'else'> {
   const lines = readRawLines(log);
   const { header, records } = await openJournal(journal);
   if (header === undefined) return 'else';
@@ -104,7 +107,7 @@ export async function fitsJournal(log: string, journal: string): Promise<'all' |
   try {
     for await (const record of records) {
       if (record === undefined) return 'else';
-      const { what, line } = await compareLine(lines, record, head, end);
+      const { what, line } = await checkNextLine(lines, record, head, end);
       if (what === 'line_missing' && matchedLines > 0) return 'beginning';
       if (what !== undefined) return 'else';
       if (line !== undefined) matchedLines += 1;
@@ -122,9 +125,9 @@ export async function fitsJournal(log: string, journal: string): Promise<'all' |
  * @param range a `from` of 0 or a `to` of MAX_SAFE_INTEGER is an open end
  * @throws ColonnadeError `not_found`, like findEvents
  */
-export async function missingSequences(logPath: string, range: SequenceRange): Promise<SequenceRange[]> {
+export async function findMissingSequences(logPath: string, range: SequenceRange): Promise<SequenceRange[]> {
   const coveredRanges: SequenceRange[] = [];
-  for (const { journal } of await listReadable(logPath)) {
+  for (const { journal } of await listReadableLogParts(logPath)) {
     if (journal !== undefined) coveredRanges.push(...(await readCoveredRanges(journal)));
   }
   coveredRanges.sort((a, b) => a.from - b.from);

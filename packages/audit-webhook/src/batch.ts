@@ -2,7 +2,7 @@ import type { ParsedEvent } from '@colonnade/audit-log';
 import { truncateEvent } from './truncate.ts';
 
 /** An encoded event to send to the webhook. Callers extend this type to track where the event came from. */
-export type Item = { bytes: Uint8Array };
+export type WebhookEvent = { bytes: Uint8Array };
 
 export type SizeLimits = {
   truncate: boolean;
@@ -20,7 +20,11 @@ const SUFFIX = Buffer.from(']}');
  * Fits an event into the size limit by dropping its bodies, as Kubernetes does.
  * @returns undefined if the event is too large even without them
  */
-export function fitEvent(bytes: Uint8Array, event: ParsedEvent, limits: SizeLimits): Uint8Array | undefined {
+export function truncateToLimit(
+  bytes: Uint8Array,
+  event: ParsedEvent,
+  limits: SizeLimits,
+): Uint8Array | undefined {
   if (!limits.truncate || bytes.length <= limits.maxEventBytes) return bytes;
   if (!LEVELS_WITH_BODIES.has(event.level)) return undefined;
   const truncated = truncateEvent(bytes);
@@ -28,7 +32,7 @@ export function fitEvent(bytes: Uint8Array, event: ParsedEvent, limits: SizeLimi
 }
 
 /** Splits events into lists within the batch limits. An event that exceeds the byte limit gets its own list. */
-export function splitLists<T extends Item>(
+export function splitIntoBatches<T extends WebhookEvent>(
   items: readonly T[],
   { maxBatchEvents, maxBatchBytes }: SizeLimits,
 ): T[][] {
@@ -49,7 +53,7 @@ export function splitLists<T extends Item>(
 }
 
 /** Builds a request body: an EventList made from the events' original bytes. */
-export function eventListBody(items: readonly Item[]): Buffer {
+export function buildEventListBody(items: readonly WebhookEvent[]): Buffer {
   const chunks: Uint8Array[] = [PREFIX];
   for (const [i, { bytes }] of items.entries()) {
     if (i > 0) chunks.push(COMMA);

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createThrottle, retryPauseMs } from './pace.ts';
+import { computeRetryDelayMs, createThrottle } from './pace.ts';
 import { parseRetryAfter } from './post.ts';
 
 test('retry delays grow by 50%, with up to 20% jitter, and stop growing at five minutes', () => {
-  const delays = [1, 2, 3].map((attempt) => retryPauseMs(10_000, attempt, undefined, 0));
+  const delays = [1, 2, 3].map((attempt) => computeRetryDelayMs(10_000, attempt, undefined, 0));
   assert.deepEqual(delays, [10_000, 15_000, 22_500]);
-  assert.equal(retryPauseMs(10_000, 1, undefined, 1), 12_000);
-  assert.equal(retryPauseMs(10_000, 1000, undefined, 0), 300_000);
-  assert.equal(retryPauseMs(10_000, 1, 60_000, 0), 60_000);
-  assert.equal(retryPauseMs(10_000, 1, 1000, 0), 10_000);
+  assert.equal(computeRetryDelayMs(10_000, 1, undefined, 1), 12_000);
+  assert.equal(computeRetryDelayMs(10_000, 1000, undefined, 0), 300_000);
+  assert.equal(computeRetryDelayMs(10_000, 1, 60_000, 0), 60_000);
+  assert.equal(computeRetryDelayMs(10_000, 1, 1000, 0), 10_000);
 });
 
 test('parses Retry-After as seconds or a date, and clamps it between zero and ten minutes', () => {

@@ -1,4 +1,4 @@
-import { backoffMs } from '@colonnade/service-kit/backoff';
+import { computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
 
@@ -13,14 +13,18 @@ const MAX_RETRY_DELAY_MS = 5 * 60 * 1000;
  * for a longer one.
  * @param attempt the number of failed attempts, starting at 1
  */
-export function retryPauseMs(
+export function computeRetryDelayMs(
   initialMs: number,
   attempt: number,
   retryAfterMs: number | undefined,
   random?: number,
 ): number {
   const maxMs = Math.max(MAX_RETRY_DELAY_MS, initialMs);
-  const delayMs = backoffMs(attempt, { firstMs: initialMs, maxMs, factor: 1.5, jitter: [1, 1.2] }, random);
+  const delayMs = computeBackoffMs(
+    attempt,
+    { firstMs: initialMs, maxMs, factor: 1.5, jitter: [1, 1.2] },
+    random,
+  );
   return Math.max(delayMs, retryAfterMs ?? 0);
 }
 

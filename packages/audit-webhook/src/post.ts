@@ -3,17 +3,17 @@ import https from 'node:https';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { WebhookTarget } from './kubeconfig.ts';
 
-export type Answer = { status: number; retryAfterMs: number | undefined };
+export type WebhookResponse = { status: number; retryAfterMs: number | undefined };
 
 /** Posts bodies to one webhook over keep-alive connections. */
-export type Poster = Disposable & {
+export type WebhookClient = Disposable & {
   /** @throws ColonnadeError `unavailable` if no complete response arrives */
-  post(body: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<Answer>;
+  post(body: Uint8Array, timeoutMs: number, signal?: AbortSignal): Promise<WebhookResponse>;
 };
 
 const MAX_RETRY_AFTER_MS = 10 * 60 * 1000;
 
-export function createPoster(target: WebhookTarget): Poster {
+export function createWebhookClient(target: WebhookTarget): WebhookClient {
   const secure = target.url.protocol === 'https:';
   const { ca, ...tls } = target.tls ?? {};
   const { proxyUrl } = target;
@@ -25,7 +25,7 @@ export function createPoster(target: WebhookTarget): Poster {
   const request = secure ? https.request : http.request;
   return {
     async post(body, timeoutMs, signal) {
-      const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+      const { promise, resolve, reject } = Promise.withResolvers<WebhookResponse>();
       const fail = (code: string) =>
         reject(new ColonnadeError('unavailable', `the request to ${target.url.host} failed: ${code}`));
       const headers: Record<string, string | number> = {

@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { readKubeconfig, type WebhookTarget } from './kubeconfig.ts';
-import { type Answer, createPoster } from './post.ts';
+import { createWebhookClient, type WebhookResponse } from './post.ts';
 
 /**
  * A poster that rereads its kubeconfig file, and the files that it refers to, before each request. It sends one request
  * at a time.
  */
-export type ReloadingPoster = Disposable & {
+export type ReloadingWebhookClient = Disposable & {
   /** @param signal aborts the request, although the webhook may already have received it */
-  post(body: Uint8Array, signal?: AbortSignal): Promise<Answer>;
+  post(body: Uint8Array, signal?: AbortSignal): Promise<WebhookResponse>;
   /** Whether the file had credentials for a URL without TLS when it was first read. */
   isInClear: boolean;
 };
@@ -21,12 +21,12 @@ const TIMEOUT_MS = 30_000;
  * @param onBadFile called once when the files become invalid. The previous configuration stays in use.
  * @throws ColonnadeError `misconfigured`
  */
-export function createReloadingPoster(
+export function createReloadingWebhookClient(
   file: string,
   onBadFile: (error: ColonnadeError) => void,
-): ReloadingPoster {
+): ReloadingWebhookClient {
   let target = readKubeconfig(file);
-  const connect = () => createPoster({ ...target, authorization: () => target.authorization() });
+  const connect = () => createWebhookClient({ ...target, authorization: () => target.authorization() });
   let client = connect();
   let reportedMessage: string | undefined;
   const reload = () => {

@@ -1,21 +1,24 @@
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit/scheduling';
-import { eventListBody, type Item } from './batch.ts';
+import { buildEventListBody, type WebhookEvent } from './batch.ts';
 import type { Throttle } from './pace.ts';
-import { retryPauseMs } from './pace.ts';
-import type { Answer } from './post.ts';
+import { computeRetryDelayMs } from './pace.ts';
+import type { WebhookResponse } from './post.ts';
 
 /** The result of sending a list. Every event was delivered, except for those that the webhook permanently rejected. */
-export type Sent<T extends Item> = { refused: { item: T; status: number }[] };
+export type SendResult<T extends WebhookEvent> = { refused: { item: T; status: number }[] };
 
 /**
  * Sends a list until it is delivered. A rejected list is split in half repeatedly to isolate the offending events.
  * @throws ColonnadeError `unavailable` if the signal aborts first
  */
-export type SendList = <T extends Item>(items: readonly T[], signal: AbortSignal) => Promise<Sent<T>>;
+export type SendList = <T extends WebhookEvent>(
+  items: readonly T[],
+  signal: AbortSignal,
+) => Promise<SendResult<T>>;
 
 export type SendOptions = {
-  post: (body: Uint8Array) => Promise<Answer>;
+  post: (body: Uint8Array) => Promise<WebhookResponse>;
   throttle: Throttle;
   initialBackoffMs: number;
   /** Set if the caller can send a rejected event again, so that many rejections in a row need not count as an outage. */
@@ -44,7 +47,7 @@ const isRefused = (attempt: Attempt): attempt is { status: number } =>
 
 /** Creates the function that sends lists to one webhook, one list at a time. */
 export function createListSender(baseOptions: SendOptions): SendList {
-  let lastDelivered: Item | undefined;
+  let lastDelivered: WebhookEvent | undefined;
   let [consecutiveRejections, failures] = [0, 0];
   const options: SendOptions = {
     ...baseOptions,
@@ -53,7 +56,11 @@ export function createListSender(baseOptions: SendOptions): SendList {
       baseOptions.onFailure(error, attempt);
     },
   };
-  const listProbes = (item: Item, list: readonly Item[], status: number): Item[][] => {
+  const listProbes = (
+    item: WebhookEvent,
+    list: readonly WebhookEvent[],
+    status: number,
+  ): WebhookEvent[][] => {
     const suspectsOutage =
       status !== TOO_LARGE &&
       !baseOptions.trustsEmptyList &&
@@ -68,11 +75,11 @@ export function createListSender(baseOptions: SendOptions): SendList {
     ];
   };
   /** @param list the whole list, of which `items` is a part */
-  const send = async <T extends Item>(
+  const send = async <T extends WebhookEvent>(
     items: readonly T[],
-    list: readonly Item[],
+    list: readonly WebhookEvent[],
     signal: AbortSignal,
-  ): Promise<Sent<T>> => {
+  ): Promise<SendResult<T>> => {
     const [onlyItem] = items.length === 1 ? items : [];
     const attempt = () =>
       onlyItem === undefined
@@ -110,8 +117,8 @@ export function createListSender(baseOptions: SendOptions): SendList {
  * and an event in one may arrive twice
  */
 async function postSingleEvent(
-  item: Item,
-  listProbes: (status: number) => readonly Item[][],
+  item: WebhookEvent,
+  listProbes: (status: number) => readonly WebhookEvent[][],
   options: SendOptions,
   signal: AbortSignal,
 ): Promise<Attempt> {
@@ -125,10 +132,14 @@ async function postSingleEvent(
   return { error: new ColonnadeError('unavailable', message) };
 }
 
-async function postOnce(items: readonly Item[], options: SendOptions, signal: AbortSignal): Promise<Attempt> {
+async function postOnce(
+  items: readonly WebhookEvent[],
+  options: SendOptions,
+  signal: AbortSignal,
+): Promise<Attempt> {
   await options.throttle.accept(signal);
   const response = await options
-    .post(eventListBody(items))
+    .post(buildEventListBody(items))
     .catch((error: unknown) => toColonnadeError(error));
   options.onAnswer(response instanceof ColonnadeError ? 'none' : String(response.status));
   if (response instanceof ColonnadeError) return { error: response };
@@ -150,7 +161,7 @@ async function retryUntilFinalStatus(
       return result.status;
     }
     options.onFailure(result.error, count);
-    await pause(retryPauseMs(options.initialBackoffMs, count, result.retryAfterMs), signal);
+    await pause(computeRetryDelayMs(options.initialBackoffMs, count, result.retryAfterMs), signal);
     if (signal.aborted) throw result.error;
   }
 }

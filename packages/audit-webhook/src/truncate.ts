@@ -1,4 +1,4 @@
-import { canonicalBytes, parseValue, type ValueObject } from '@colonnade/value';
+import { parseValue, toCanonicalBytes, type ValueObject } from '@colonnade/value';
 
 /** The nesting limit. It is higher than pillars need, because Kubernetes objects are nested more deeply. */
 const MAX_DEPTH = 512;
@@ -12,5 +12,5 @@ export function truncateEvent(payload: Uint8Array): Uint8Array {
   const event = parseValue(payload, { maxDepth: MAX_DEPTH }) as ValueObject;
   const { requestObject: _request, responseObject: _response, ...rest } = event;
   const annotations = { ...(rest.annotations as ValueObject | undefined), 'audit.k8s.io/truncated': 'true' };
-  return canonicalBytes({ ...rest, annotations });
+  return toCanonicalBytes({ ...rest, annotations });
 }

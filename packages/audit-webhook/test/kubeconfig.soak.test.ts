@@ -3,13 +3,13 @@ import { spawnSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
-import { makeAuthority } from '../../../test/support/certificates.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
 import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
 import { createRandom } from '../../../test/support/random.ts';
 import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { createReloadingPoster } from '../src/reloading-poster.ts';
+import { createReloadingWebhookClient } from '../src/reloading-poster.ts';
 
 const FILE_COUNT = 300;
 /**
@@ -61,7 +61,7 @@ describe(`a webhook's kubeconfig against client-go, seed ${seed}`, { skip }, () 
 
 /** Returns valid and invalid values for each field. */
 async function createFieldValues(folder: string) {
-  const authority = await makeAuthority(folder, 'ca');
+  const authority = await createTestAuthority(folder, 'ca');
   const [certificate, otherCertificate] = [await authority.issue('one'), await authority.issue('other')];
   const [empty, token] = [path.join(folder, 'empty'), path.join(folder, 'token')];
   await writeFile(empty, '');
@@ -100,7 +100,7 @@ async function createFieldValues(folder: string) {
 
 function checkKubeconfig(file: string): string {
   try {
-    createReloadingPoster(file, () => {})[Symbol.dispose]();
+    createReloadingWebhookClient(file, () => {})[Symbol.dispose]();
     return 'ok';
   } catch (error) {
     return (error as Error).message;

@@ -7,27 +7,27 @@ import { type AddressInfo, connect } from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { type Certificate, makeAuthority } from '../../../test/support/certificates.ts';
+import { type CertificateFiles, createTestAuthority } from '../../../test/support/certificates.ts';
 import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { readKubeconfig } from '../src/kubeconfig.ts';
-import { createPoster } from '../src/post.ts';
-import { createReloadingPoster } from '../src/reloading-poster.ts';
+import { createWebhookClient } from '../src/post.ts';
+import { createReloadingWebhookClient } from '../src/reloading-poster.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
 describe('a kubeconfig file', { skip }, () => {
   let dir: TempDir;
-  let authority: Awaited<ReturnType<typeof makeAuthority>>;
-  let client: Certificate;
+  let authority: Awaited<ReturnType<typeof createTestAuthority>>;
+  let client: CertificateFiles;
   let url: string;
   let close: () => Promise<unknown>;
   const requests: { authorization: string | undefined; name: string | undefined; servername: unknown }[] = [];
 
   before(async () => {
     dir = await tempDir('kubeconfig');
-    authority = await makeAuthority(dir.path, 'ca');
+    authority = await createTestAuthority(dir.path, 'ca');
     const serverCertificate = await authority.issue('webhook');
     client = await authority.issue('sender');
     const tls = {
@@ -56,7 +56,7 @@ describe('a kubeconfig file', { skip }, () => {
   });
 
   const post = async (file: string) => {
-    using client = createPoster(readKubeconfig(file));
+    using client = createWebhookClient(readKubeconfig(file));
     const { status } = await client.post(Buffer.from('{}'), 5000);
     assert.equal(status, 200);
     return requests.at(-1);
@@ -131,7 +131,7 @@ describe('a kubeconfig file', { skip }, () => {
   test('is reloaded when replaced, unless the new file is invalid', async () => {
     const file = await writeKubeconfig(dir.path, withCa(), { token: 'old' });
     const errors: unknown[] = [];
-    using client = createReloadingPoster(file, (error) => errors.push(error));
+    using client = createReloadingWebhookClient(file, (error) => errors.push(error));
     const postAndGetToken = async () => {
       await client.post(Buffer.from('{}'));
       return requests.at(-1)?.authorization;
@@ -148,7 +148,7 @@ describe('a kubeconfig file', { skip }, () => {
   test('has its renewed client certificate used while the old one still works', async () => {
     const [current, next] = [await authority.issue('current'), await authority.issue('next')];
     const user = { 'client-certificate': current.certFile, 'client-key': current.keyFile };
-    using client = createReloadingPoster(await writeKubeconfig(dir.path, withCa(), user), () => {});
+    using client = createReloadingWebhookClient(await writeKubeconfig(dir.path, withCa(), user), () => {});
     const postAndGetClientName = async () => {
       await client.post(Buffer.from('{}'));
       return requests.at(-1)?.name;
@@ -208,7 +208,9 @@ describe('a kubeconfig file', { skip }, () => {
   }
 
   test('fails the request instead of crashing if the token is not a valid header value', async () => {
-    using client = createPoster(readKubeconfig(await writeKubeconfig(dir.path, withCa(), { token: 'a\nb' })));
+    using client = createWebhookClient(
+      readKubeconfig(await writeKubeconfig(dir.path, withCa(), { token: 'a\nb' })),
+    );
     await assert.rejects(client.post(Buffer.from('{}'), 5000), { code: 'unavailable' });
   });
 

@@ -5,17 +5,17 @@ export {
   type AuditSpan,
   createAuditor,
 } from './event/auditor.ts';
-export { type Backlog, type BacklogOptions, createBacklog } from './event/backlog.ts';
-export { microTime } from './event/build-event.ts';
+export { type AuditBacklog, type AuditBacklogOptions, createAuditBacklog } from './event/backlog.ts';
+export { formatMicroTime } from './event/build-event.ts';
 export {
   beginMergeRecord,
+  buildMergeAuditRequest,
   MAX_PILLARENV_CHARS,
   type MergeRecord,
-  mergeRequest,
 } from './event/merge-record.ts';
 export type { AuditOutcome, AuditRequest, AuditUser } from './event/request.ts';
-export { attributesOf, type PillarFacts, pillarRef } from './event/request.ts';
-export { type AuditWatch, createAuditWatch } from './event/watch.ts';
+export { buildPillarRef, type PillarRefFields, toAuditAttributes } from './event/request.ts';
+export { type AuditTelemetry, createAuditTelemetry } from './event/watch.ts';
 export * from './http/index.ts';
 export {
   auditPolicySettings,

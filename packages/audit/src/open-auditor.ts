@@ -10,7 +10,7 @@ import {
   trueOrFalse,
 } from '@colonnade/service-kit';
 import { type AuditRecorder, createAuditor } from './event/auditor.ts';
-import { type AuditWatch, createAuditWatch } from './event/watch.ts';
+import { type AuditTelemetry, createAuditTelemetry } from './event/watch.ts';
 import { AUDIT_MODES } from './http/record.ts';
 import { openPolicySource } from './policy/source.ts';
 
@@ -42,12 +42,12 @@ export type OpenAuditorOptions = {
 };
 
 /** A service's auditor, set up with its name, its policy file and the shared metrics. */
-export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; watch: AuditWatch };
+export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; watch: AuditTelemetry };
 
 /** @throws ColonnadeError `misconfigured` if the policy file is missing or invalid */
 export function openAuditor(options: OpenAuditorOptions): OpenAuditor {
   const { bus, service, config, logger, metrics } = options;
-  const auditTelemetry = createAuditWatch(logger, metrics);
+  const auditTelemetry = createAuditTelemetry(logger, metrics);
   const policy = openPolicySource({
     file: config.auditPolicyFile,
     strict: config.auditStrictPolicy,

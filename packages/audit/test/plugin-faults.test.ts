@@ -6,7 +6,7 @@ import { ColonnadeError, decodeAuditMessage } from '@colonnade/contracts';
 import type { FastifyInstance } from 'fastify';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  policyOf,
+  compileTestPolicy,
   type RealBus,
   readMessages,
   readRecords,
@@ -112,7 +112,7 @@ describe('while the stream cannot store records', () => {
   });
 
   test('no setting and no policy lets a reveal go unrecorded', async () => {
-    await using app = await startTestApp({ mode: 'batch', policy: policyOf('- level: None') });
+    await using app = await startTestApp({ mode: 'batch', policy: compileTestPolicy('- level: None') });
     await withoutStream(async () => {
       assert.equal((await send(app, 'POST', '/pillars/1/reveal')).status, 500);
       assert.equal(handled, 0);
@@ -157,7 +157,7 @@ test('a write gets its response even if its final record cannot be stored, and t
 test('a policy of None still records both stages of a reveal at Metadata', async () => {
   await removeStream(bus);
   await restoreStream(bus);
-  const policy = policyOf('- level: None', '  omitStages: [RequestReceived, ResponseComplete]');
+  const policy = compileTestPolicy('- level: None', '  omitStages: [RequestReceived, ResponseComplete]');
   await using app = await startTestApp({ policy });
   await send(app, 'POST', '/pillars/1/reveal');
   await send(app, 'POST', '/pillars');

@@ -11,16 +11,16 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { openPolicySource } from '../src/index.ts';
 import {
-  policyOf,
+  compileTestPolicy,
+  createRecordingTelemetry,
   type RealBus,
   readRecords,
-  recordingWatch,
   removeStream,
   restoreStream,
   startApp,
   startRealBus,
   type TestApp,
-  zThing,
+  zTestBody,
 } from './support.ts';
 
 let bus: RealBus;
@@ -41,7 +41,7 @@ beforeEach(async () => {
 });
 
 function addRoutes(app: FastifyInstance): void {
-  const audit = { request: zThing, response: zThing };
+  const audit = { request: zTestBody, response: zTestBody };
   app.post('/pillars', { config: { audit } }, async (request, reply) => {
     handled += 1;
     recordsAtHandler = await readRecords(bus);
@@ -174,7 +174,7 @@ describe('a request', () => {
   });
 
   test('that the policy or the service excludes is not recorded', async () => {
-    await using app = await startTestApp({ mode: 'blocking', policy: policyOf('- level: None') });
+    await using app = await startTestApp({ mode: 'blocking', policy: compileTestPolicy('- level: None') });
     assert.equal((await fetch(new URL('/pillars/1', app.url))).status, 200);
     await using limited = await startTestApp();
     assert.equal((await post(limited, '/pillars', '{}', { 'x-deny': 'rate_limited' })).status, 429);
@@ -189,7 +189,7 @@ describe('a request', () => {
         rename(`${file}.new`, file),
       );
     await write('- level: Metadata');
-    await using policy = openPolicySource({ file, strict: true, watch: recordingWatch().watch });
+    await using policy = openPolicySource({ file, strict: true, watch: createRecordingTelemetry().watch });
     await using app = await startTestApp({ mode: 'blocking', policy });
     const policies = ['- level: None', '- level: Metadata\n  omitStages: [Panic]'];
     for (let i = 0; i < 40; i += 1) {
@@ -280,7 +280,7 @@ describe('bodies', () => {
       ['Request', [true, false]],
       ['RequestResponse', [true, true]],
     ] as const) {
-      await using app = await startTestApp({ policy: policyOf(`- level: ${level}`) });
+      await using app = await startTestApp({ policy: compileTestPolicy(`- level: ${level}`) });
       await post(app, '/pillars', '{"name":"n","value":1.0}');
       const [received, complete] = (await readRecords(bus)).slice(-2);
       assert.equal(received?.requestObject, undefined);
@@ -294,7 +294,7 @@ describe('bodies', () => {
   });
 
   test('without a schema are omitted, and the record says so', async () => {
-    await using app = await startTestApp({ policy: policyOf('- level: RequestResponse') });
+    await using app = await startTestApp({ policy: compileTestPolicy('- level: RequestResponse') });
     await post(app, '/pillars/import', '{"value":"unknown"}');
     await fetch(new URL('/pillars/1', app.url));
     // The record of a read is stored after the response is sent.
@@ -315,7 +315,7 @@ describe('bodies', () => {
   });
 
   test('never contain a secret, at any level', async () => {
-    await using app = await startTestApp({ policy: policyOf('- level: RequestResponse') });
+    await using app = await startTestApp({ policy: compileTestPolicy('- level: RequestResponse') });
     await post(app, '/pillars', secret, { 'x-answer': secret });
     await post(app, '/pillars/1/reveal', '{"name":"n","value":1}');
     await post(app, '/pillars', secret.replace('}', ',"oops":1}'));
@@ -359,7 +359,7 @@ describe('hostile input', () => {
   });
 
   test('bodies too large for a record are left out of it, and the record says so', async () => {
-    await using app = await startTestApp({ policy: policyOf('- level: RequestResponse') });
+    await using app = await startTestApp({ policy: compileTestPolicy('- level: RequestResponse') });
     const large = `{"name":"n","value":"${'x'.repeat(5_000_000)}"}`;
     for (const [body, responseBody] of [
       [large, '{"name":"n","value":1}'],

@@ -9,30 +9,30 @@ import {
   PROBLEM_MEDIA_TYPE,
   secretField,
   secretIfMarked,
-  zProblem,
+  zProblemDocument,
   zValue,
 } from '@colonnade/contracts';
 import { parseValue, type Value } from '@colonnade/value';
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify';
 import { z } from 'zod';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import type { AuditWatch } from '../src/event/watch.ts';
+import type { AuditTelemetry } from '../src/event/watch.ts';
 import {
   type AuditMode,
   type AuditPlugin,
-  auditPlugin,
   compilePolicy,
   createAuditor,
+  createAuditPlugin,
   DEFAULT_POLICY,
   loadPolicy,
   type PolicyEvaluator,
 } from '../src/index.ts';
 
-export type Told = { what: keyof AuditWatch; fields: object };
+export type TelemetryCall = { what: keyof AuditTelemetry; fields: object };
 
 /** Returns a watch that records every call. */
-export function recordingWatch(): { watch: AuditWatch; told: Told[] } {
-  const calls: Told[] = [];
+export function createRecordingTelemetry(): { watch: AuditTelemetry; told: TelemetryCall[] } {
+  const calls: TelemetryCall[] = [];
   const names = [
     'stored',
     'storedInBatch',
@@ -46,10 +46,10 @@ export function recordingWatch(): { watch: AuditWatch; told: Told[] } {
   const telemetry = Object.fromEntries(
     names.map((method) => [
       method,
-      (fields: object) => void calls.push({ what: method as keyof AuditWatch, fields }),
+      (fields: object) => void calls.push({ what: method as keyof AuditTelemetry, fields }),
     ]),
   );
-  return { watch: telemetry as unknown as AuditWatch, told: calls };
+  return { watch: telemetry as unknown as AuditTelemetry, told: calls };
 }
 
 /** Returns every stored record, in stream order. */
@@ -86,18 +86,18 @@ export async function restoreStream(bus: RealBus): Promise<void> {
   await provisioner.provisionStreams({ maxEventsBytes: size, maxAuditBytes: size, replicas: 1 });
 }
 
-export const zThing = z.strictObject({
+export const zTestBody = z.strictObject({
   name: z.string(),
   value: secretField(zValue, secretIfMarked),
   is_secret: z.boolean().optional(),
 });
 
-export function policyOf(...rules: string[]): PolicyEvaluator {
+export function compileTestPolicy(...rules: string[]): PolicyEvaluator {
   const text = ['apiVersion: audit.k8s.io/v1', 'kind: Policy', 'rules:', ...rules].join('\n');
   return compilePolicy(loadPolicy(text, { strict: true }).policy);
 }
 
-export type TestApp = AsyncDisposable & { url: string; told: Told[]; plugin: AuditPlugin };
+export type TestApp = AsyncDisposable & { url: string; told: TelemetryCall[]; plugin: AuditPlugin };
 
 export type TestAppOptions = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
@@ -109,9 +109,9 @@ export type TestAppOptions = {
 
 /** Starts a real Fastify server with the plugin, problem-document errors and a strict JSON parser. */
 export async function startApp(options: TestAppOptions): Promise<TestApp> {
-  const { watch, told } = recordingWatch();
+  const { watch, told } = createRecordingTelemetry();
   const policy = options.policy ?? compilePolicy(DEFAULT_POLICY);
-  const plugin = auditPlugin({
+  const plugin = createAuditPlugin({
     auditor: createAuditor({ bus: options.bus, service: 'pillar-api', policy, watch }),
     watch,
     mode: options.mode,
@@ -162,7 +162,7 @@ const STATUS: Readonly<Record<string, number>> = { forbidden: 403, rate_limited:
 function writeProblem(reply: FastifyReply, error: ColonnadeError, instance: string): string {
   const status = STATUS[error.code] ?? 500;
   reply.code(status).header('content-type', PROBLEM_MEDIA_TYPE);
-  return encodeText(zProblem, {
+  return encodeText(zProblemDocument, {
     type: 'urn:test',
     title: error.code,
     status,

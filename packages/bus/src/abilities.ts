@@ -1,5 +1,5 @@
 /** Advertised in every service's metadata, to tell processes of this release from those of earlier ones. */
-export const ABILITIES = {
+export const CAPABILITIES = {
   /** The service supports estates that use reviews. */
   review: '1',
   /** The service understands the markers and rule operators added in 0.4.0. */
@@ -14,8 +14,10 @@ export const ABILITIES = {
   stops: '1',
 } as const;
 
-export type Ability = keyof typeof ABILITIES;
+export type Capability = keyof typeof CAPABILITIES;
 
-export function abilitiesIn(metadata: Readonly<Record<string, string>> | undefined): Ability[] {
-  return (Object.keys(ABILITIES) as Ability[]).filter((name) => metadata?.[name] === ABILITIES[name]);
+export function listCapabilities(metadata: Readonly<Record<string, string>> | undefined): Capability[] {
+  return (Object.keys(CAPABILITIES) as Capability[]).filter(
+    (name) => metadata?.[name] === CAPABILITIES[name],
+  );
 }

@@ -4,8 +4,8 @@ import type { Flows } from '@colonnade/service-kit/flow';
 import { checkKeyPair } from '@colonnade/service-kit/watch-files';
 import { connect, errors, type NatsConnection, type TlsOptions } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
-import { authenticateWith } from './nkey.ts';
-import { PINGS } from './pings.ts';
+import { createAuthenticator } from './nkey.ts';
+import { PING_SETTINGS } from './pings.ts';
 import { withIdentityCheck } from './server-identity.ts';
 import { orderServers, parseServer } from './server-order.ts';
 
@@ -55,7 +55,7 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
   const servers = options.servers.split(',').map((server) => server.trim());
   const { limitMs: timeout = servers.length > 1 ? CLUSTER_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS } = options;
   const isLocal = servers.length === 1 && servers.every(isOnThisHost);
-  const authenticator = authenticateWith(options.nkeySeed);
+  const authenticator = createAuthenticator(options.nkeySeed);
   const tls = buildTlsOptions(servers, options);
   let hasSentLogin = false;
   try {
@@ -75,8 +75,8 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       ignoreAuthErrorAbort: true,
       reconnectTimeWait: 250,
       reconnectJitter: 250,
-      pingInterval: isLocal ? LOCAL_PING_MS : PINGS.everyMs,
-      maxPingOut: PINGS.unanswered,
+      pingInterval: isLocal ? LOCAL_PING_MS : PING_SETTINGS.everyMs,
+      maxPingOut: PING_SETTINGS.unanswered,
       ignoreClusterUpdates: false,
       // Skip the two stack traces that the client captures for each request, because our errors have their own.
       noAsyncTraces: true,

@@ -1,9 +1,9 @@
 import { type ConsumerDefinition, LIMITS, toColonnadeError } from '@colonnade/contracts';
-import { backoffMs } from '@colonnade/service-kit/backoff';
+import { computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { Flow } from '@colonnade/service-kit/flow';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { ACK, BACKOFF, type ConsumeOptions, nakBody, readConsumerInfo } from './consume.ts';
+import { ACK, BACKOFF, buildNakBody, type ConsumeOptions, readConsumerInfo } from './consume.ts';
 import { createLanes, type LaneOptions, type Lanes } from './lanes.ts';
 import { type Delivery, openPullReader, type PullReader } from './pull.ts';
 
@@ -41,7 +41,7 @@ export async function consumeWindow(
   const onFailure = (error: unknown, attempt: number, tookMs?: number): number => {
     flow?.failed(error, BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(error), attempt);
-    return backoffMs(attempt, BACKOFF);
+    return computeBackoffMs(attempt, BACKOFF);
   };
   const lanes = createLanes({ atOnce: options.atOnce, onFailure }, signal);
   const window = createWindow(reader, lanes, { onFailure, onDone: () => flow?.recovered() });
@@ -104,7 +104,7 @@ function createWindow(
       reader.answer([delivery], ACK);
       onDone();
     } catch (error) {
-      reader.answer([delivery], nakBody(onFailure(error, delivery.tries)));
+      reader.answer([delivery], buildNakBody(onFailure(error, delivery.tries)));
     }
   };
   return {

@@ -1,5 +1,5 @@
 import { ColonnadeError, type ConsumerDefinition, toColonnadeError } from '@colonnade/contracts';
-import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { Flow } from '@colonnade/service-kit/flow';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { type ConsumerInfo, jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
@@ -12,14 +12,14 @@ import { fromNatsError } from './wire-error.ts';
  * The outcome of handling a message. Use `poison` only if the message provably can never succeed; its dead letter is
  * stored before the message is dropped. When in doubt, use `retry`.
  */
-export type Verdict =
+export type MessageVerdict =
   | { kind: 'done' }
   | { kind: 'poison'; publishDeadLetter: () => Promise<void> }
   /** The message is not due yet and will be redelivered. This is not an error. */
   | { kind: 'later'; delayMs: number }
   | { kind: 'retry'; error: unknown };
 
-export const DONE: Verdict = { kind: 'done' };
+export const DONE: MessageVerdict = { kind: 'done' };
 
 export type ConsumerState = {
   /** Every message up to this sequence number is acknowledged. */
@@ -49,7 +49,7 @@ export type ConsumeOptions = {
    * Handles a batch in stream order and returns one verdict per message, in the same order. Throwing retries the whole
    * batch. There is no time limit, because the reader keeps telling the server that the messages are in progress.
    */
-  handle: (batch: readonly Delivery[], signal: AbortSignal) => Promise<readonly Verdict[]>;
+  handle: (batch: readonly Delivery[], signal: AbortSignal) => Promise<readonly MessageVerdict[]>;
   /** Called when a batch fails and will be redelivered, or when the bus cannot be read. */
   onFailure: (error: ColonnadeError, attempt: number) => void;
 };
@@ -75,7 +75,7 @@ export async function consume(
     failures += 1;
     flow?.failed(error, BACKOFF.maxMs, tookMs);
     options.onFailure(toColonnadeError(error), failures);
-    await pause(backoffMs(failures, BACKOFF), signal);
+    await pause(computeBackoffMs(failures, BACKOFF), signal);
   };
   let next = prefetch(reader, options, signal);
   let confirmation: Promise<unknown> = Promise.resolve();
@@ -130,13 +130,13 @@ async function handleBatch(
   if (batch.length === 0) return { done: [], error: undefined };
   const verdicts = await options
     .handle(batch, signal)
-    .catch((error: unknown) => batch.map((): Verdict => ({ kind: 'retry', error })));
+    .catch((error: unknown) => batch.map((): MessageVerdict => ({ kind: 'retry', error })));
   const done: Delivery[] = [];
-  let blocked: Verdict | undefined;
+  let blocked: MessageVerdict | undefined;
   let firstError: unknown;
   for (const [i, delivery] of batch.entries()) {
     // A cumulative acknowledgement would also cover an earlier message that must be redelivered.
-    const verdict: Verdict = blocked ?? (await settlePoison(verdicts[i] ?? buildMissingVerdict()));
+    const verdict: MessageVerdict = blocked ?? (await settlePoison(verdicts[i] ?? buildMissingVerdict()));
     if (verdict.kind === 'done') {
       done.push(delivery);
     } else if (verdict.kind === 'poison') {
@@ -146,8 +146,8 @@ async function handleBatch(
     } else {
       if (verdict.kind === 'retry') firstError ??= verdict.error;
       const delayMs =
-        verdict.kind === 'later' ? verdict.delayMs : backoffMs(failures + delivery.tries, BACKOFF);
-      reader.answer([delivery], nakBody(delayMs));
+        verdict.kind === 'later' ? verdict.delayMs : computeBackoffMs(failures + delivery.tries, BACKOFF);
+      reader.answer([delivery], buildNakBody(delayMs));
       if (consumer.ack === 'all') blocked = verdict;
     }
   }
@@ -155,7 +155,7 @@ async function handleBatch(
 }
 
 /** Turns a poison verdict into a retry if the dead letter cannot be stored. */
-async function settlePoison(verdict: Verdict): Promise<Verdict> {
+async function settlePoison(verdict: MessageVerdict): Promise<MessageVerdict> {
   if (verdict.kind !== 'poison') return verdict;
   try {
     await verdict.publishDeadLetter();
@@ -165,7 +165,7 @@ async function settlePoison(verdict: Verdict): Promise<Verdict> {
   }
 }
 
-function buildMissingVerdict(): Verdict {
+function buildMissingVerdict(): MessageVerdict {
   return {
     kind: 'retry',
     error: new ColonnadeError('internal', 'a handler neither acknowledged nor refused a message'),
@@ -186,12 +186,12 @@ async function acknowledge(
   else reader.answer([last], ACK);
 }
 
-export function nakBody(delayMs: number): Uint8Array {
+export function buildNakBody(delayMs: number): Uint8Array {
   return Buffer.from(`-NAK ${JSON.stringify({ delay: delayMs * 1_000_000 })}`);
 }
 
 /** @throws ColonnadeError `bus_unavailable`, `not_found` (not provisioned) */
-export async function consumerState(
+export async function readConsumerState(
   connection: NatsConnection,
   { stream, durable }: ConsumerDefinition,
 ): Promise<ConsumerState> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { nanos } from '@nats-io/transport-node';
-import { findUnreachable } from './copies.ts';
+import { findUnreachableReplicas } from './copies.ts';
 
 const replicas = [
   { name: 'lagging', current: false, active: nanos(500) },
@@ -13,16 +13,16 @@ const replicas = [
 
 test("a stream's leader reports the copies that are silent or offline", () => {
   const info = { cluster: { leader: 'first', replicas } } as StreamInfo;
-  assert.deepEqual(findUnreachable(info), ['silent', 'never-heard', 'offline']);
+  assert.deepEqual(findUnreachableReplicas(info), ['silent', 'never-heard', 'offline']);
 });
 
 test('during an election, a follower does not blame the followers that it has not heard from', () => {
-  assert.deepEqual(findUnreachable({ cluster: { replicas } } as StreamInfo), ['offline']);
+  assert.deepEqual(findUnreachableReplicas({ cluster: { replicas } } as StreamInfo), ['offline']);
 });
 
 test('a server that NATS cannot name gets the recorded name that no other server has', () => {
   const lostPeer = { name: 'Server name unknown at this time (peerID: x)', offline: true };
   const info = { cluster: { leader: 'a', replicas: [{ name: 'c', current: true }, lostPeer] } } as StreamInfo;
-  assert.deepEqual(findUnreachable(info, ['a', 'b', 'c']), ['b']);
-  assert.deepEqual(findUnreachable(info, ['a', 'b', 'c', 'd']), [lostPeer.name]);
+  assert.deepEqual(findUnreachableReplicas(info, ['a', 'b', 'c']), ['b']);
+  assert.deepEqual(findUnreachableReplicas(info, ['a', 'b', 'c', 'd']), [lostPeer.name]);
 });

@@ -9,7 +9,7 @@ const UNNAMED_SERVER_PREFIX = 'Server name unknown';
  * Lists the unreachable servers that should hold a copy of the stream. A copy that is merely lagging does not count.
  * @param servers the names of all servers, because NATS cannot name one that has been away since the others started
  */
-export function findUnreachable({ cluster }: StreamInfo, servers: readonly string[] = []): string[] {
+export function findUnreachableReplicas({ cluster }: StreamInfo, servers: readonly string[] = []): string[] {
   const isSilent = ({ current, active }: PeerInfo) =>
     !current && (active === 0 || millis(active) > HEARTBEAT_TIMEOUT_MS);
   // During an election a follower answers, and followers get no heartbeats from each other.

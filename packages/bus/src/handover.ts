@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Call, remainingMs } from '@colonnade/contracts';
+import { type CallContext, remainingMs } from '@colonnade/contracts';
 import { isNoResponders } from './wire-error.ts';
 
 /**
@@ -21,7 +21,7 @@ const RETRY_DELAY_MS = 100;
  * case a standby is taking over. After five seconds without a responder, requests fail immediately so that an outage
  * does not hold up other work.
  */
-export function createHandoverWait(): <T>(send: () => Promise<T>, call: Call) => Promise<T> {
+export function createHandoverWait(): <T>(send: () => Promise<T>, call: CallContext) => Promise<T> {
   let firstMissMs = 0;
   let lastMissMs = Number.NEGATIVE_INFINITY;
   const recordMiss = (): void => {

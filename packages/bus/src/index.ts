@@ -1,16 +1,16 @@
 export { type Bus, connectBus } from './bus.ts';
-export { busChecks } from './bus-checks.ts';
+export { createBusChecks } from './bus-checks.ts';
 export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
-export { type ConsumeOptions, type ConsumerState, DONE, type Verdict } from './consume.ts';
+export { type ConsumeOptions, type ConsumerState, DONE, type MessageVerdict } from './consume.ts';
 export type { MessageTask } from './consume-window.ts';
 export type { Placement } from './deploy-notes.ts';
-export type { BucketEntry, Entry } from './entries.ts';
+export type { BucketEntry, NewEntry } from './entries.ts';
 export type { ExchangeClient, Publication } from './exchange/clients.ts';
 export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { connectExchange, type Exchange, type Inbox } from './exchange/exchange.ts';
 export type { InboxEvent } from './exchange/inbox.ts';
-export { deriveExchangeSecret, userOf as exchangeUser } from './exchange/keys.ts';
+export { deriveExchangeSecret, deriveUserKey as exchangeUser } from './exchange/keys.ts';
 export { HEARTBEAT_MS } from './exchange/peers.ts';
 export {
   type ConsumerLag,
@@ -18,29 +18,34 @@ export {
   type Inspector,
   type ServiceInstance,
   type StoredDeadLetter,
-  type StreamFill,
+  type StreamStatus,
 } from './inspect.ts';
 export type { BusLogger } from './logger.ts';
 export { isOverMaxPayload } from './max-payload.ts';
 export {
   type NatsConfigOptions,
-  publicKeysText,
   renderNatsConfig,
   renderProductionNatsConfig,
-  withoutRights,
+  renderPublicKeys,
+  stripPermissions,
 } from './nats-config.ts';
-export { createUserNkey, publicKeysOf, readUserNkey, type UserNkey } from './nkey.ts';
+export { createUserNkey, getPublicKeys, readUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';
-export { EXCHANGE_PINGS, SERVER_PINGS } from './pings.ts';
+export { EXCHANGE_PING_CONFIG, SERVER_PING_CONFIG } from './pings.ts';
 export type { StreamChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';
-export { FIRST_CREATED, type StoredMessage, type StreamEnds, type StreamSize } from './read-stream.ts';
-export { judgeVersion } from './requirements/server.ts';
-export { type Route, route, type ServedService, type ServiceDescription } from './serve.ts';
+export {
+  ORIGINAL_CREATED_KEY,
+  type StoredMessage,
+  type StreamBounds,
+  type StreamSize,
+} from './read-stream.ts';
+export { findNatsVersionProblem } from './requirements/server.ts';
+export { createRoute, type Route, type RunningBusService, type ServiceDescription } from './serve.ts';
 export { withIdentityCheck } from './server-identity.ts';
 export { isStreamFull, type StreamSpace } from './stream-space.ts';
 export type { StreamSettings } from './streams.ts';
-export { findUnstored } from './unanswered.ts';
+export { findStalledStreams } from './unanswered.ts';
 export { collectVitals } from './vitals.ts';
 export { isNoResponders, isNotPermitted, isTimeout } from './wire-error.ts';

@@ -3,7 +3,7 @@ import {
   AUDIT_ANCHOR_STREAM,
   type AUDIT_DEAD_STREAM,
   type AuditAnchor,
-  type Call,
+  type CallContext,
   ColonnadeError,
   type DeadLetter,
   decode,
@@ -19,15 +19,15 @@ import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
 import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
 import type { z } from 'zod';
-import { type Ability, abilitiesIn } from './abilities.ts';
+import { type Capability, listCapabilities } from './abilities.ts';
 import { type BusOptions, openConnection } from './connect.ts';
-import { findUnreachable } from './copies.ts';
+import { findUnreachableReplicas } from './copies.ts';
 import { findServerNames, readDeployNotes } from './deploy-notes.ts';
 import { isNotFound } from './not-found.ts';
 import { isOwnStream, requireOwnStream } from './ownership.ts';
-import { request } from './request.ts';
-import { createAnswerKeys } from './sealed-answer.ts';
-import { findUnstored } from './unanswered.ts';
+import { callEndpoint } from './request.ts';
+import { createReplyKeys } from './sealed-answer.ts';
+import { findStalledStreams } from './unanswered.ts';
 import { collectVitals } from './vitals.ts';
 import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
 
@@ -38,14 +38,14 @@ export type ServiceInstance = {
   version: string;
   description: string;
   started: string;
-  abilities: readonly Ability[];
+  abilities: readonly Capability[];
   /** The round-trip time of the PING that discovered the process. */
   rttMs: number;
   requests: number;
   endpoints: { name: string; subject: string; requests: number; averageMs: number }[];
 };
 
-export type StreamFill = {
+export type StreamStatus = {
   name: string;
   messages: number;
   bytes: number;
@@ -98,12 +98,12 @@ export type Inspector = AsyncDisposable & {
   /** Lists the services that answer within `waitMs`, which defaults to one second. */
   services(waitMs?: number): Promise<ServiceInstance[]>;
   /** Lists the streams, and names those that NATS has stopped writing to. Takes one second. */
-  storage(): Promise<{ streams: StreamFill[]; unstored: string[] }>;
+  storage(): Promise<{ streams: StreamStatus[]; unstored: string[] }>;
   /** Lists the expected streams that exist. */
-  streams(): Promise<StreamFill[]>;
+  streams(): Promise<StreamStatus[]>;
   consumers(): Promise<ConsumerLag[]>;
   /** Takes the snapshot that the health checks judge. */
-  survey(): Promise<Survey>;
+  survey(): Promise<BusSurvey>;
   anchors(): Promise<AuditAnchor[]>;
   /**
    * Calls an endpoint that the operator has access to.
@@ -112,7 +112,7 @@ export type Inspector = AsyncDisposable & {
   ask<Req extends z.ZodType, Res extends z.ZodType>(
     endpoint: Endpoint<Req, Res>,
     message: z.output<Req>,
-    call: Call,
+    call: CallContext,
   ): Promise<z.output<Res>>;
   /** Yields rejected audit records or rejected service events, oldest first. */
   deadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
@@ -142,13 +142,13 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
     async storage() {
       const vitals = await collectVitals(connection, WAIT_MS);
       const streams = await listStreams(connection, limitMs);
-      return { streams, unstored: findUnstored(streams, vitals) };
+      return { streams, unstored: findStalledStreams(streams, vitals) };
     },
     streams: () => listStreams(connection, limitMs),
     consumers: () => listConsumers(connection, limitMs),
-    survey: () => survey(connection),
+    survey: () => surveyBus(connection),
     anchors: () => readAnchors(connection),
-    ask: (endpoint, message, call) => request(connection, endpoint, message, call, createAnswerKeys()),
+    ask: (endpoint, message, call) => callEndpoint(connection, endpoint, message, call, createReplyKeys()),
     deadLetters: (stream) => readDeadLetters(connection, stream),
     [Symbol.asyncDispose]: () => connection.close(),
   };
@@ -159,7 +159,7 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
  * answer but a stream does not, as during an election, `storageFault` says why and the lists from JetStream may be empty.
  * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
-export async function survey(connection: NatsConnection) {
+export async function surveyBus(connection: NatsConnection) {
   const errors: ColonnadeError[] = [];
   const withFallback = <T>(promise: Promise<T>, fallback: NoInfer<T>) =>
     promise.catch((error: unknown) => {
@@ -197,7 +197,7 @@ export async function survey(connection: NatsConnection) {
   return { services, ...bestVitals, streams, consumers, notes, storageFault: firstError?.message };
 }
 
-export type Survey = Awaited<ReturnType<typeof survey>>;
+export type BusSurvey = Awaited<ReturnType<typeof surveyBus>>;
 
 async function collectTimedVitals(connection: NatsConnection) {
   const startMs = performance.now();
@@ -228,7 +228,7 @@ export async function listServices(connection: NatsConnection, waitMs = WAIT_MS)
       version,
       started,
       description: infoById.get(id)?.description ?? '',
-      abilities: abilitiesIn(infoById.get(id)?.metadata),
+      abilities: listCapabilities(infoById.get(id)?.metadata),
       rttMs: rttById.get(id) ?? waitMs,
       requests: endpoints.reduce((sum, endpoint) => sum + endpoint.num_requests, 0),
       endpoints: endpoints.map((endpoint) => ({
@@ -245,7 +245,10 @@ async function collect<T>(replies: Promise<QueuedIterator<T>>): Promise<T[]> {
   return await Array.fromAsync(await replies);
 }
 
-async function listStreams(connection: NatsConnection, timeout = CONNECT_TIMEOUT_MS): Promise<StreamFill[]> {
+async function listStreams(
+  connection: NatsConnection,
+  timeout = CONNECT_TIMEOUT_MS,
+): Promise<StreamStatus[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
   const requests = POSSIBLE_STREAMS.map((name) => manager.streams.info(name).catch(ignoreNotFound(name)));
   const infos = (await Promise.all(requests)).flatMap((info) =>
@@ -257,7 +260,7 @@ async function listStreams(connection: NatsConnection, timeout = CONNECT_TIMEOUT
     return {
       name: info.config.name,
       copies: info.config.num_replicas,
-      behind: findUnreachable(info, servers),
+      behind: findUnreachableReplicas(info, servers),
       messages,
       bytes,
       maxBytes: info.config.max_bytes,

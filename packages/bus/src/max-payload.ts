@@ -3,7 +3,7 @@ import { errors, type NatsConnection } from '@nats-io/transport-node';
 
 const OVER_LIMIT_PHRASE = "is over NATS's max_payload";
 
-export const raiseMaxPayload = (bytes: number): string =>
+export const describeMaxPayloadFix = (bytes: number): string =>
   `set max_payload to at least ${bytes} on every server, and on the account if it has its own limit`;
 
 /**
@@ -21,7 +21,7 @@ export function explainMaxPayload(
       candidate instanceof errors.InvalidArgumentError && candidate.message.includes('max_payload'),
   );
   if (!isOver || info === undefined || info.max_payload >= LIMITS.natsPayloadBytes) return undefined;
-  const fix = raiseMaxPayload(LIMITS.natsPayloadBytes);
+  const fix = describeMaxPayloadFix(LIMITS.natsPayloadBytes);
   return new ColonnadeError(code, `${label} ${OVER_LIMIT_PHRASE} of ${info.max_payload} bytes: ${fix}`, {
     cause: error,
   });

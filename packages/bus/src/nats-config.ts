@@ -1,7 +1,7 @@
-import { BUS_USERS, type BusUser, busRights, LIMITS } from '@colonnade/contracts';
-import { SERVER_PINGS } from './pings.ts';
+import { BUS_USERS, type BusUser, getBusPermissions, LIMITS } from '@colonnade/contracts';
+import { SERVER_PING_CONFIG } from './pings.ts';
 
-type NatsUser = { name: string; publicKey: string; rights: ReturnType<typeof busRights> };
+type NatsUser = { name: string; publicKey: string; rights: ReturnType<typeof getBusPermissions> };
 
 export type NatsConfigOptions = {
   /** A file of variables in the same folder as the configuration. */
@@ -39,7 +39,7 @@ export function renderNatsConfig(options: NatsConfigOptions): string {
   const standardUsers = BUS_USERS.map((name) => ({
     name,
     publicKey: options.publicKeys[name],
-    rights: busRights(name),
+    rights: getBusPermissions(name),
   }));
   const users = [...standardUsers, ...(options.moreUsers ?? [])].map(renderUser).join('\n');
   return `# Generated from packages/contracts/src/bus/permissions.ts.
@@ -82,17 +82,17 @@ export function renderProductionNatsConfig(): string {
     maxFileBytes: 16 * gib,
     tls: { certFile: '/etc/colonnade/nats/tls.crt', keyFile: '/etc/colonnade/nats/tls.key' },
   });
-  return config + SERVER_PINGS;
+  return config + SERVER_PING_CONFIG;
 }
 
 /** Renders `nkeys.conf`. Every user needs a key, because the server rejects a configuration that lacks one. */
-export function publicKeysText(publicKeys: Readonly<Partial<Record<BusUser, string>>>): string {
+export function renderPublicKeys(publicKeys: Readonly<Partial<Record<BusUser, string>>>): string {
   const lines = Object.entries(publicKeys).map(([user, key]) => `${toNkeyVariable(user)}: ${key}\n`);
   return `# Public keys of the NATS users, written by "colonnade bus creds".\n${lines.join('')}`;
 }
 
 /** Strips the users' allowed subjects from the output of `renderNatsConfig`. */
-export function withoutRights(config: string): string {
+export function stripPermissions(config: string): string {
   return config.replaceAll(/^ {12}".*"\n/gmu, '');
 }
 

@@ -1,6 +1,6 @@
 import { createPublicKey, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { type BusUser, ColonnadeError } from '@colonnade/contracts';
-import { ed25519Key } from '@colonnade/service-kit/ed25519';
+import { createEd25519Key } from '@colonnade/service-kit/ed25519';
 import { Prefix } from '@nats-io/nkeys';
 import { Codec } from '@nats-io/nkeys/lib/codec.js';
 import type { Authenticator } from '@nats-io/transport-node';
@@ -17,9 +17,9 @@ export type UserNkey = {
  * Derives the keys from an nkey seed with OpenSSL, because the pure JavaScript nkeys library is much slower.
  * @throws Error if the string is not an nkey seed
  */
-export function openSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
+export function deriveKeysFromSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
   const { prefix, buf } = Codec.decodeSeed(Buffer.from(seed));
-  const privateKey = ed25519Key(buf);
+  const privateKey = createEd25519Key(buf);
   const raw = createPublicKey(privateKey).export({ format: 'der', type: 'spki' }).subarray(-32);
   return { privateKey, publicKey: Buffer.from(Codec.encode(prefix, raw)).toString() };
 }
@@ -33,9 +33,9 @@ export function readUserNkey(seed: string): UserNkey {
   return { seed, publicKey: deriveUserKeys(seed).publicKey };
 }
 
-function deriveUserKeys(seed: string): ReturnType<typeof openSeed> {
+function deriveUserKeys(seed: string): ReturnType<typeof deriveKeysFromSeed> {
   try {
-    const keys = openSeed(seed);
+    const keys = deriveKeysFromSeed(seed);
     if (keys.publicKey.startsWith('U')) return keys;
   } catch {
     // Fall through to the error below, which describes a valid seed.
@@ -51,7 +51,7 @@ function deriveUserKeys(seed: string): ReturnType<typeof openSeed> {
  * @param credentials a seed, or the contents of a `.creds` file
  * @throws ColonnadeError `misconfigured`
  */
-export function authenticateWith(credentials: string): Authenticator {
+export function createAuthenticator(credentials: string): Authenticator {
   const { seed, jwt } = readCredentials(credentials);
   const { privateKey, publicKey } = deriveUserKeys(seed);
   return (nonce) => ({
@@ -73,7 +73,7 @@ function readCredentials(text: string): { seed: string; jwt?: string } {
   );
 }
 
-export function publicKeysOf(nkeys: Readonly<Record<BusUser, UserNkey>>): Record<BusUser, string> {
+export function getPublicKeys(nkeys: Readonly<Record<BusUser, UserNkey>>): Record<BusUser, string> {
   const entries = Object.entries(nkeys).map(([user, { publicKey }]) => [user, publicKey]);
   return Object.fromEntries(entries) as Record<BusUser, string>;
 }

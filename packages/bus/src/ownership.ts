@@ -4,29 +4,29 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager, type StreamConfig, type StreamInfo } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { isNotFound } from './not-found.ts';
-import { subjectsOf } from './streams.ts';
+import { getStreamSubjects } from './streams.ts';
 import { isNotPermitted } from './wire-error.ts';
 
-export const USE_OWN_ACCOUNT = 'give Colonnade a NATS account of its own';
+export const OWN_ACCOUNT_ADVICE = 'give Colonnade a NATS account of its own';
 
 /**
  * Whether Colonnade created a stream on the bus. Every release has used the same subjects and set `deny_delete`, which
  * cannot be turned off. So a stream is still recognized after someone has added a subject to it.
  */
 export function isOwnStream({ name, subjects = [], deny_delete }: StreamConfig): boolean {
-  const ownSubjects = subjects.filter((subject) => subjectsOf(name).includes(subject));
+  const ownSubjects = subjects.filter((subject) => getStreamSubjects(name).includes(subject));
   return ownSubjects.length > 0 && (ownSubjects.length === subjects.length || deny_delete);
 }
 
-export function describeForeign({ name, subjects = [] }: StreamConfig): string {
+export function describeForeignStream({ name, subjects = [] }: StreamConfig): string {
   const stores = subjects.length > 0 ? `it stores ${subjects.join(', ')}` : 'it copies other streams';
-  return `the stream ${name} belongs to another application (${stores}): ${USE_OWN_ACCOUNT}`;
+  return `the stream ${name} belongs to another application (${stores}): ${OWN_ACCOUNT_ADVICE}`;
 }
 
 /** @throws ColonnadeError `misconfigured` */
 export function requireOwnStream(info: StreamInfo): StreamInfo {
   if (isOwnStream(info.config)) return info;
-  throw new ColonnadeError('misconfigured', describeForeign(info.config));
+  throw new ColonnadeError('misconfigured', describeForeignStream(info.config));
 }
 
 /**

@@ -5,8 +5,8 @@ import {
   CONSUMERS,
   type ConsumerDefinition,
   EVENTS_STREAM,
+  formatQuantity,
   POSSIBLE_STREAMS,
-  quantity,
   SERVICE_EVENTS_STREAM,
 } from '@colonnade/contracts';
 import {
@@ -23,14 +23,14 @@ import { undefinedIfNotFound } from './not-found.ts';
 import { isOwnStream } from './ownership.ts';
 import { supportsBatches } from './publish-batch.ts';
 import { removeWebhookReader } from './remove-webhook-reader.ts';
-import { checkForProvisioning, checkServer, explainNoAccess } from './requirements/check.ts';
-import { explainLimit } from './requirements/limits.ts';
+import { checkProvisioningRequirements, checkServer, explainNoAccess } from './requirements/check.ts';
+import { explainLimitError } from './requirements/limits.ts';
 import {
-  type PresentStreams,
+  buildConsumerConfig,
+  computeDesiredStreams,
+  type DesiredStream,
+  type ExistingStreams,
   type StreamSettings,
-  type WantedStream,
-  wantedConsumer,
-  wantedStreams,
 } from './streams.ts';
 import { retryWhileLeaderless } from './until-led.ts';
 
@@ -81,7 +81,7 @@ export async function planStreams(
   await checkServer(connection, logger);
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const { present, foreign } = await readStreams(manager).catch(explainNoAccess);
-  const streams = wantedStreams(settings, present, supportsBatches(connection));
+  const streams = computeDesiredStreams(settings, present, supportsBatches(connection));
   const steps = streams.map((desired) => planStreamStep(desired, present, settings));
   const consumers: ConsumerDefinition[] = [];
   const newConsumers: ConsumerDefinition[] = [];
@@ -105,13 +105,13 @@ export async function planStreams(
   const changes = steps.flatMap((step) => step.changes);
   const isNew = !present.has(EVENTS_STREAM) && !present.has(SERVICE_EVENTS_STREAM);
   const requirements = { streams, consumers, present, newConsumers, foreign };
-  if (changes.length > 0) await checkForProvisioning(connection, requirements, logger);
+  if (changes.length > 0) await checkProvisioningRequirements(connection, requirements, logger);
   return {
     changes,
     async apply() {
       for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
         await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch((cause: Error) =>
-          explainNoAccess(explainLimit(cause, requirements)),
+          explainNoAccess(explainLimitError(cause, requirements)),
         );
       if (settings.hasDefaultEventSizes && isNew) await enlargeServiceEvents(manager, logger);
     },
@@ -135,7 +135,7 @@ async function enlargeServiceEvents(manager: JetStreamManager, logger: BusLogger
 
 async function readStreams(
   manager: JetStreamManager,
-): Promise<Record<'present' | 'foreign', PresentStreams>> {
+): Promise<Record<'present' | 'foreign', ExistingStreams>> {
   const present = new Map<string, StreamConfig>();
   const foreign = new Map<string, StreamConfig>();
   for (const name of POSSIBLE_STREAMS) {
@@ -151,7 +151,7 @@ function findConsumerInfo(manager: JetStreamManager, { stream, durable }: Consum
     .catch(explainNoAccess);
 }
 
-function planStreamStep(desired: WantedStream, present: PresentStreams, settings: StreamSettings): Step {
+function planStreamStep(desired: DesiredStream, present: ExistingStreams, settings: StreamSettings): Step {
   const { name } = desired;
   const existing = present.get(name);
   if (existing === undefined) {
@@ -174,7 +174,7 @@ function planStreamStep(desired: WantedStream, present: PresentStreams, settings
 
 function planConsumerStep(consumer: ConsumerDefinition, existing: ConsumerInfo | undefined): Step {
   const { stream, durable } = consumer;
-  const desired = wantedConsumer(consumer);
+  const desired = buildConsumerConfig(consumer);
   if (existing === undefined) {
     return {
       changes: [{ text: `${stream} ${durable}: new` }],
@@ -205,7 +205,7 @@ function planRemovalStep(
   existing: ConsumerInfo,
 ): Step {
   const waiting = existing.num_pending + existing.num_ack_pending;
-  const text = `${consumer.stream} ${consumer.durable}: removed; ${quantity(waiting, 'message waits', 'messages wait')} for it`;
+  const text = `${consumer.stream} ${consumer.durable}: removed; ${formatQuantity(waiting, 'message waits', 'messages wait')} for it`;
   return {
     changes: [{ text, removedBy: 'auditWebhook' }],
     run: (manager) => removeWebhookReader(connection, manager),

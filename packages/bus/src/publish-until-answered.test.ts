@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PubAck } from '@nats-io/jetstream';
 import { errors } from '@nats-io/transport-node';
-import { publishUntilAnswered } from './publish-until-answered.ts';
+import { publishWithRetry } from './publish-until-answered.ts';
 
 const STORED = { stream: 'S', seq: 1, duplicate: false } as PubAck;
 const inFlight = Object.assign(new Error('wrong last sequence'), { code: 10164 });
@@ -24,7 +24,7 @@ function createFakePublisher(...replies: (PubAck | Error)[]) {
 
 test('retries within the budget while the stream is temporarily unavailable', async () => {
   const { tries, publish } = createFakePublisher(noLeader, inFlight, STORED);
-  const { ack, isRepeated } = await publishUntilAnswered(publish, 60_000, { hasId: false });
+  const { ack, isRepeated } = await publishWithRetry(publish, 60_000, { hasId: false });
   assert.deepEqual([ack, isRepeated], [STORED, false]);
   assert.equal(tries.length, 3);
   assert.ok((tries[2] ?? 0) <= 60_000 - 200, `${tries[2]} ms were left for the third try`);
@@ -32,10 +32,10 @@ test('retries within the budget while the stream is temporarily unavailable', as
 
 test('gives up on a rejection or when the budget runs out', async () => {
   const refused = createFakePublisher(Object.assign(new Error('full'), { code: 10077 }));
-  await assert.rejects(publishUntilAnswered(refused.publish, 5000, { hasId: true }), /full/u);
+  await assert.rejects(publishWithRetry(refused.publish, 5000, { hasId: true }), /full/u);
   assert.equal(refused.tries.length, 1);
   await assert.rejects(
-    publishUntilAnswered(createFakePublisher(noLeader).publish, 150, { hasId: true }),
+    publishWithRetry(createFakePublisher(noLeader).publish, 150, { hasId: true }),
     noLeader,
   );
 });
@@ -43,10 +43,10 @@ test('gives up on a rejection or when the budget runs out', async () => {
 test('retries after a lost acknowledgement only if the message has an ID', async () => {
   const timeoutError = new errors.TimeoutError();
   const { tries, publish } = createFakePublisher(timeoutError, STORED);
-  assert.equal((await publishUntilAnswered(publish, 5000, { hasId: true })).isRepeated, true);
+  assert.equal((await publishWithRetry(publish, 5000, { hasId: true })).isRepeated, true);
   assert.ok((tries[0] ?? 0) <= 2000);
   await assert.rejects(
-    publishUntilAnswered(createFakePublisher(timeoutError).publish, 5000, { hasId: false }),
+    publishWithRetry(createFakePublisher(timeoutError).publish, 5000, { hasId: false }),
     timeoutError,
   );
 });
@@ -54,6 +54,6 @@ test('retries after a lost acknowledgement only if the message has an ID', async
 test('leaves time for a second attempt within a short budget, even if the first is still being replicated', async () => {
   const sameId = Object.assign(new Error('duplicate message id is in process'), { code: 10158 });
   const { tries, publish } = createFakePublisher(new errors.TimeoutError(), sameId, STORED);
-  assert.equal((await publishUntilAnswered(publish, 1900, { hasId: true })).ack, STORED);
+  assert.equal((await publishWithRetry(publish, 1900, { hasId: true })).ack, STORED);
   assert.equal(tries[0], 950);
 });

@@ -10,7 +10,7 @@ const ACK_TIMEOUT_MS = 2000;
 /** A short budget, such as Salt's, is split in two, but an attempt gets at least this long. */
 const MIN_ATTEMPT_MS = 750;
 
-export type Answered = {
+export type PublishResult = {
   ack: PubAck;
   /** True if an earlier attempt got no answer, which would explain a reported duplicate. */
   isRepeated: boolean;
@@ -23,11 +23,11 @@ export type Answered = {
  * @param options if `hasId` is set, an unanswered attempt is also retried
  * @throws the last error from `publish`
  */
-export async function publishUntilAnswered(
+export async function publishWithRetry(
   publish: (timeoutMs: number) => Promise<PubAck>,
   budgetMs: number,
   options: { hasId: boolean },
-): Promise<Answered> {
+): Promise<PublishResult> {
   const attemptTimeoutMs = options.hasId
     ? Math.min(ACK_TIMEOUT_MS, Math.max(MIN_ATTEMPT_MS, Math.floor(budgetMs / 2)))
     : budgetMs;

@@ -1,9 +1,9 @@
-import { type Call, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
 import type { JetStreamClient } from '@nats-io/jetstream';
 import type { MsgHdrs, NatsConnection } from '@nats-io/transport-node';
 import { explainMaxPayload } from './max-payload.ts';
-import { type Answered, publishUntilAnswered } from './publish-until-answered.ts';
-import { tracedHeaders } from './traced-headers.ts';
+import { type PublishResult, publishWithRetry } from './publish-until-answered.ts';
+import { createTracedHeaders } from './traced-headers.ts';
 import { fromNatsError } from './wire-error.ts';
 
 export type DurableMessage = {
@@ -28,7 +28,7 @@ export async function publishDurable(
   connection: NatsConnection,
   stream: JetStreamClient,
   message: DurableMessage,
-  call: Call,
+  call: CallContext,
 ): Promise<{ seq: number; duplicate: boolean }> {
   if (message.payload.length > LIMITS.natsPayloadBytes) {
     throw new ColonnadeError(
@@ -36,7 +36,7 @@ export async function publishDurable(
       `a message to ${message.subject} is over ${LIMITS.natsPayloadBytes} bytes`,
     );
   }
-  const messageHeaders = tracedHeaders();
+  const messageHeaders = createTracedHeaders();
   for (const [name, value] of Object.entries(message.headers ?? {})) messageHeaders.set(name, value);
   const { ack, isRepeated } = await publishWithin(stream, message, messageHeaders, remainingMs(call)).catch(
     (error) => {
@@ -59,12 +59,12 @@ async function publishWithin(
   message: DurableMessage,
   messageHeaders: MsgHdrs,
   budgetMs: number,
-): Promise<Answered> {
+): Promise<PublishResult> {
   if (budgetMs < 1)
     throw new ColonnadeError('bus_unavailable', `${message.subject}: the request ran out of time`);
   try {
     const options = { msgID: message.msgId, headers: messageHeaders };
-    return await publishUntilAnswered(
+    return await publishWithRetry(
       (timeout) => stream.publish(message.subject, message.payload, { ...options, timeout }),
       budgetMs,
       { hasId: true },

@@ -17,7 +17,7 @@ function describePullError(consumerName: string, code: number, description: stri
 }
 
 /** A pull request in progress. */
-export type PullWait<T> = {
+export type PendingPull<T> = {
   take(message: T): void;
   status(message: Msg): void;
   fail(error: ColonnadeError): void;
@@ -29,7 +29,7 @@ export type PullWait<T> = {
 /** Extra time for the server to report that a pull has expired. */
 const GRACE_MS = 2000;
 
-export function createPullWait<T>(options: {
+export function createPendingPull<T>(options: {
   /** This pull's reply subject, used to ignore status messages for earlier pulls. */
   token: string;
   room: number;
@@ -37,7 +37,7 @@ export function createPullWait<T>(options: {
   signal: AbortSignal | undefined;
   /** The consumer's name, for error messages. */
   what: string;
-}): PullWait<T> {
+}): PendingPull<T> {
   const messages: T[] = [];
   const { promise, resolve, reject } = Promise.withResolvers<PullResult<T>>();
   const finish = (end: PullEnd) => resolve({ messages, end });

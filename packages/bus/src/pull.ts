@@ -3,14 +3,14 @@ import {
   ColonnadeError,
   type ConsumerDefinition,
   inboxPrefix,
+  readTraceFromHeaders,
   type TraceContext,
-  traceOfHeaders,
 } from '@colonnade/contracts';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { PubHeaders } from '@nats-io/jetstream';
 import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { createOwnerCheck } from './ownership.ts';
-import { createPullWait, type PullResult, type PullWait } from './pull-wait.ts';
+import { createPendingPull, type PendingPull, type PullResult } from './pull-wait.ts';
 import { fromNatsError } from './wire-error.ts';
 
 /** A message delivered to a durable consumer. */
@@ -144,7 +144,7 @@ function openPullRequester(
 ): PullRequester {
   const inbox = createInbox(inboxPrefix(consumer.user));
   const consumerName = `${consumer.stream} ${consumer.durable}`;
-  let pendingPull: PullWait<HeldDelivery> | undefined;
+  let pendingPull: PendingPull<HeldDelivery> | undefined;
   let lateDeliveries: HeldDelivery[] = [];
   let requestNumber = 0;
   const subscription = connection.subscribe(`${inbox}.*`, {
@@ -166,7 +166,7 @@ function openPullRequester(
     async ask(maxMessages, maxBytes, waitMs, signal) {
       requestNumber += 1;
       const replySubject = `${inbox}.${requestNumber}`;
-      pendingPull = createPullWait<HeldDelivery>({
+      pendingPull = createPendingPull<HeldDelivery>({
         token: replySubject,
         room: maxMessages,
         waitMs,
@@ -275,7 +275,7 @@ class HeldMessage implements HeldDelivery {
   }
 
   get trace(): TraceContext | undefined {
-    return traceOfHeaders(this.#message.headers);
+    return readTraceFromHeaders(this.#message.headers);
   }
 
   get msgId(): string | undefined {

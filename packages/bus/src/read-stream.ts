@@ -16,7 +16,7 @@ export type StoredMessage = {
 export type StreamRange = { from: { afterSeq: number } | { time: string }; limit: number; subject?: string };
 
 /** `firstSeq` is above `lastSeq` when all messages have expired. */
-export type StreamEnds = {
+export type StreamBounds = {
   firstSeq: number;
   lastSeq: number;
   messages: number;
@@ -25,13 +25,13 @@ export type StreamEnds = {
   maxAgeMs: number;
 };
 
-export type StreamSize = StreamEnds & { bytes: number; maxBytes: number };
+export type StreamSize = StreamBounds & { bytes: number; maxBytes: number };
 
 /**
  * The metadata key that holds the original creation time of a restored stream, so that positions in the original stay
  * valid.
  */
-export const FIRST_CREATED = 'colonnade.created';
+export const ORIGINAL_CREATED_KEY = 'colonnade.created';
 
 const PAGE_BYTES = 1024 * 1024;
 const WAIT_MS = 3000;
@@ -74,22 +74,22 @@ export async function readStream(
 }
 
 /** @throws ColonnadeError `unavailable`, `bus_unavailable`, `misconfigured` */
-export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamSize> {
+export async function readStreamBounds(connection: NatsConnection, stream: string): Promise<StreamSize> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
     const info = requireOwnStream(await manager.streams.info(stream));
-    return { ...endsOf(info), bytes: info.state.bytes, maxBytes: info.config.max_bytes };
+    return { ...toStreamBounds(info), bytes: info.state.bytes, maxBytes: info.config.max_bytes };
   } catch (error) {
     throw fromNatsError(error, stream);
   }
 }
 
-export function endsOf({ state, config, created }: StreamInfo): StreamEnds {
+export function toStreamBounds({ state, config, created }: StreamInfo): StreamBounds {
   return {
     firstSeq: state.first_seq,
     lastSeq: state.last_seq,
     messages: state.messages,
-    createdMs: Date.parse(config.metadata?.[FIRST_CREATED] ?? created),
+    createdMs: Date.parse(config.metadata?.[ORIGINAL_CREATED_KEY] ?? created),
     maxAgeMs: millis(config.max_age),
   };
 }

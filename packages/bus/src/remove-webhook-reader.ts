@@ -1,9 +1,9 @@
 import {
   auditSubject,
   auditWebhookConsumer,
+  buildGapEvent,
   ColonnadeError,
   encode,
-  gapEvent,
   startCall,
   zAuditEvent,
 } from '@colonnade/contracts';
@@ -44,7 +44,7 @@ export async function removeWebhookReader(
 
 async function storeGap(connection: NatsConnection, created: string, gap: UndeliveredRange): Promise<void> {
   const time = new Date().toISOString().replace('Z', '000Z');
-  const event = gapEvent({ backend: 'webhook', reason: 'reader_removed', ...gap }, created, time);
+  const event = buildGapEvent({ backend: 'webhook', reason: 'reader_removed', ...gap }, created, time);
   await publishDurable(
     connection,
     jetstream(connection),

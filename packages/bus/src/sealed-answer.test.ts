@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createAnswerKeys } from './sealed-answer.ts';
+import { createReplyKeys } from './sealed-answer.ts';
 
 const reply = Buffer.from('{"value":"secret"}');
 
 test('only the requesting process can decrypt an answer', () => {
-  const [requester, server, thief] = [createAnswerKeys(), createAnswerKeys(), createAnswerKeys()];
+  const [requester, server, thief] = [createReplyKeys(), createReplyKeys(), createReplyKeys()];
   const sealed = server.seal(requester.publicKey, 'subject', reply);
   assert.ok(!Buffer.from(sealed).includes('secret'));
   assert.deepEqual(requester.open(server.publicKey, 'subject', sealed), reply);
@@ -26,7 +26,7 @@ test('only the requesting process can decrypt an answer', () => {
 });
 
 test('rejects an invalid key', () => {
-  const server = createAnswerKeys();
+  const server = createReplyKeys();
   for (const key of [
     '',
     'x',

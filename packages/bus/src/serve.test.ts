@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '@nats-io/transport-node';
-import { natsForTests } from '../../../test/support/servers.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
 import { serve } from './serve.ts';
 
 test('a service may try again if its connection drops while it subscribes', async (t) => {
-  await using nats = await natsForTests({ configText: '' });
+  await using nats = await startTestNats({ configText: '' });
   await using stack = new AsyncDisposableStack();
   const connection = stack.adopt(await connect({ servers: nats.url }), (client) => client.close());
   const flush = connection.flush.bind(connection);

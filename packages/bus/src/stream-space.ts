@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { requireOwnStream } from './ownership.ts';
-import { endsOf, type StreamSize } from './read-stream.ts';
+import { type StreamSize, toStreamBounds } from './read-stream.ts';
 import { fromNatsError, isNotPermitted } from './wire-error.ts';
 
 /** A stream's space, and the number of messages under each subject. */
@@ -16,7 +16,7 @@ export async function readStreamSpace(connection: NatsConnection, stream: string
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
     const info = requireOwnStream(await manager.streams.info(stream, { subjects_filter: '>' }));
     const { bytes, subjects = {} } = info.state;
-    return { ...endsOf(info), bytes, maxBytes: info.config.max_bytes, subjects };
+    return { ...toStreamBounds(info), bytes, maxBytes: info.config.max_bytes, subjects };
   } catch (error) {
     throw fromNatsError(error, stream);
   }

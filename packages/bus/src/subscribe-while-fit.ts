@@ -1,16 +1,16 @@
-import type { Fitness } from '@colonnade/service-kit/fitness';
+import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { Subscription } from '@nats-io/transport-node';
 
 type DrainableSubscription = Pick<Subscription, 'closed' | 'drain'>;
-export type Standing = Pick<Fitness, 'standsDown' | 'nextChange'>;
+export type FitnessStatus = Pick<FitnessMonitor, 'standsDown' | 'nextChange'>;
 
 /**
  * Leaves a queue group for as long as the process stands down. Draining lets it answer the requests that are already on
  * their way. The micro library stops a whole service when a subscription ends, so it gets a stand-in.
  */
-export function subscribeWhileFit(
+export function subscribeWhileHealthy(
   subscribe: () => DrainableSubscription,
-  fitness: Standing | undefined,
+  fitness: FitnessStatus | undefined,
   isOpen: () => boolean,
 ): DrainableSubscription {
   if (fitness === undefined) return subscribe();

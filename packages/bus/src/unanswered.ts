@@ -2,14 +2,14 @@
 // until it restarts. The stream info does not show this, so only publishers can detect it.
 import type { Vitals } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { streamOf } from './streams.ts';
+import { findStreamForSubject } from './streams.ts';
 import { isTimeout } from './wire-error.ts';
 
 /** Timeouts shorter than this are ignored, because the call may simply have been near the end of its time budget. */
 const MIN_TIMEOUT_MS = 1000;
 
 /** Tracks the streams that leave this connection's messages unacknowledged. */
-export function watchAnswers(connection: NatsConnection) {
+export function createAckTracker(connection: NatsConnection) {
   const unacknowledged = new Map<string | undefined, { sentAtMs: number; session: string }>();
   const getSessionId = () => `${connection.info?.server_id} ${connection.info?.client_id}`;
   return {
@@ -19,11 +19,11 @@ export function watchAnswers(connection: NatsConnection) {
       const serverInfo = connection.info;
       try {
         const stored = await pendingWrite;
-        if (unacknowledged.size > 0) unacknowledged.delete(streamOf(subject));
+        if (unacknowledged.size > 0) unacknowledged.delete(findStreamForSubject(subject));
         return stored;
       } catch (error) {
         if (isTimeout(error) && performance.now() - startMs >= MIN_TIMEOUT_MS)
-          unacknowledged.set(streamOf(subject), {
+          unacknowledged.set(findStreamForSubject(subject), {
             sentAtMs,
             session: `${serverInfo?.server_id} ${serverInfo?.client_id}`,
           });
@@ -44,7 +44,7 @@ export function watchAnswers(connection: NatsConnection) {
  * Finds the streams that have stored nothing since they failed to acknowledge a message. In a cluster, a server that
  * cannot write hands over its streams and is reported as a lost copy instead.
  */
-export function findUnstored(
+export function findStalledStreams(
   streams: readonly { name: string; copies: number; lastAtMs: number }[],
   vitals: readonly Pick<Vitals, 'unanswered'>[],
 ): string[] {

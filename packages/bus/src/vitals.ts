@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import {
   decode,
   encodeOrdered,
-  type OwnVitals,
+  type ServiceVitals,
   VITALS_SUBJECT,
   type Vitals,
   zVitals,
@@ -12,10 +12,10 @@ import type { BusLogger } from './logger.ts';
 import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
 
 /** Serves this process's vitals until the subscription ends. */
-export function answerVitals(
+export function subscribeToVitalsRequests(
   connection: NatsConnection,
   service: string,
-  read: () => Promise<OwnVitals & Partial<Pick<Vitals, 'unanswered' | 'host'>>>,
+  read: () => Promise<ServiceVitals & Partial<Pick<Vitals, 'unanswered' | 'host'>>>,
   logger: BusLogger,
 ): Subscription {
   const defaults = { disks: [], certificates: [], master_tokens: [], unanswered: [] };

@@ -4,10 +4,10 @@ import {
   decode,
   type ErrorCode,
   encode,
+  getErrorReason,
   isErrorCode,
-  type Reasoned,
-  readReason,
-  reasonOf,
+  parseErrorReason,
+  type ReasonWithDetails,
   zWireError,
 } from '@colonnade/contracts';
 import { headers as createHeaders, errors, type MsgHdrs } from '@nats-io/transport-node';
@@ -37,23 +37,23 @@ const CLIENT_ERROR_CODES: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** The micro protocol's numeric code: 400 for client errors and 500 for server errors. */
-export function microCode(code: ErrorCode): number {
+export function toMicroErrorCode(code: ErrorCode): number {
   return CLIENT_ERROR_CODES.has(code) ? 400 : 500;
 }
 
-export function errorBody(error: ColonnadeError): Uint8Array {
+export function encodeErrorBody(error: ColonnadeError): Uint8Array {
   return encode(zWireError, { code: error.code, message: clipText(error.message, 2048) });
 }
 
-export function errorHeaders(error: ColonnadeError): MsgHdrs {
+export function buildErrorHeaders(error: ColonnadeError): MsgHdrs {
   const headers = createHeaders();
-  if (error.reason) headers.set(HEADER_REASON, encodeURIComponent(JSON.stringify(reasonOf(error))));
+  if (error.reason) headers.set(HEADER_REASON, encodeURIComponent(JSON.stringify(getErrorReason(error))));
   return headers;
 }
 
-function readReasonHeader(headers: MsgHdrs | undefined): Reasoned | undefined {
+function readReasonHeader(headers: MsgHdrs | undefined): ReasonWithDetails | undefined {
   const text = headers?.get(HEADER_REASON);
-  return text ? readReason(JSON.parse(decodeURIComponent(text))) : undefined;
+  return text ? parseErrorReason(JSON.parse(decodeURIComponent(text))) : undefined;
 }
 
 /** Returns the error in a server's answer, or undefined if the request succeeded. */

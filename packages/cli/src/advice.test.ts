@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inferReason } from '@colonnade/api-client/legacy-reasons';
 import { ColonnadeError, ERROR_CODES, type ErrorCode } from '@colonnade/contracts';
-import { adviceFor } from './advice.ts';
+import { getAdvice } from './advice.ts';
 import { loadCommands } from './commands.ts';
-import { refusal, usageError } from './errors.ts';
+import { refusalError, usageError } from './errors.ts';
 
 const COMMANDS = await loadCommands();
 
 const hasCommand = (commandName: string) => COMMANDS.some(({ path }) => path.join(' ') === commandName);
 /** Replaces the message, to prove that the advice depends only on the reason. */
 const getApiAdvice = (command: string, code: ErrorCode, message = '') =>
-  adviceFor(new ColonnadeError(code, 'reworded', inferReason(message)), {
+  getAdvice(new ColonnadeError(code, 'reworded', inferReason(message)), {
     command,
     isFromApi: true,
     hasCommand,
@@ -37,8 +37,8 @@ test('gives advice only when it applies to the error', () => {
     /collection list$/u,
   );
   const localContext = { command: 'pillar get', isFromApi: false, hasCommand };
-  assert.equal(adviceFor(usageError('give a target'), localContext), 'see colonnade pillar get --help');
-  assert.equal(adviceFor(refusal('not confirmed'), localContext), undefined);
+  assert.equal(getAdvice(usageError('give a target'), localContext), 'see colonnade pillar get --help');
+  assert.equal(getAdvice(refusalError('not confirmed'), localContext), undefined);
 });
 
 test('advice for event errors blames neither roles nor NATS', () => {
@@ -64,7 +64,7 @@ test("a forbidden minion environment is not blamed on the caller's role", () => 
 test('a token for inventories is not sent to whoami, which it cannot run', () => {
   const error = new ColonnadeError('forbidden', 'reworded', { reason: 'only_inventories' });
   assert.equal(
-    adviceFor(error, { command: 'whoami', isFromApi: true, hasCommand }),
+    getAdvice(error, { command: 'whoami', isFromApi: true, hasCommand }),
     'use another token for this',
   );
 });

@@ -1,5 +1,5 @@
 import { NoAnswer, RefusedRequest } from '@colonnade/api-client';
-import { type ColonnadeError, detailsOf, type ErrorCode, type ErrorReason } from '@colonnade/contracts';
+import { type ColonnadeError, type ErrorCode, type ErrorReason, getErrorDetails } from '@colonnade/contracts';
 import { Refusal } from './errors.ts';
 
 export type ErrorContext = {
@@ -28,7 +28,7 @@ const suggestHelp = ({ command }: ErrorContext) => `see ${`colonnade ${command}`
 const isSignInError = (error: ColonnadeError) =>
   error instanceof RefusedRequest && error.path.startsWith('/sign-in');
 const suggestListCommand: Advice = (error, { hasCommand }) => {
-  const kind = detailsOf(error, 'missing')?.kind;
+  const kind = getErrorDetails(error, 'missing')?.kind;
   return hasCommand(`${kind} list`) ? `list them with: colonnade ${kind} list` : undefined;
 };
 const SEE_LOG = 'for details, search the service’s log for the request ID';
@@ -114,7 +114,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
       'collection delete: members': `remove them; "colonnade minion list --collection ${id}" lists them`,
       'collection delete: children': 'delete or move them; "colonnade collection list" shows them',
     };
-    return adviceByObstacle[`${command}: ${detailsOf(error, 'in_use')?.obstacle}`];
+    return adviceByObstacle[`${command}: ${getErrorDetails(error, 'in_use')?.obstacle}`];
   },
   not_secret: (_, { command }) =>
     ({
@@ -134,7 +134,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
 };
 
 /** Suggests a next step beyond what the error's message says, or returns undefined if there is none. */
-export function adviceFor(error: ColonnadeError, context: ErrorContext): string | undefined {
+export function getAdvice(error: ColonnadeError, context: ErrorContext): string | undefined {
   const { code, reason } = error;
   const advice =
     reason !== undefined && reason in ADVICE_BY_REASON ? ADVICE_BY_REASON[reason] : ADVICE_BY_CODE[code];

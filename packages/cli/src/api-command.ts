@@ -1,27 +1,27 @@
 import {
-  type Answer,
   type Api,
-  type Body,
   ETAG_PATHS,
-  type Item,
-  type OperationOf,
-  type Params,
-  type Query,
+  type OperationBody,
+  type OperationByName,
+  type OperationParams,
+  type OperationQuery,
+  type OperationResponse,
+  type ResponseItem,
 } from '@colonnade/api-client';
 import type { OperationName } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import type { ArgumentSpec, Arguments, Command, OptionSpec, Options } from './command.ts';
-import { makeToken, SAVE_OPTION } from './host/token-files.ts';
+import { createAndShowToken, SAVE_OPTION } from './host/token-files.ts';
 import type { Session } from './session.ts';
 import {
-  allFields,
   type Columns,
-  type Describe,
-  type Field,
+  getAllFields,
   LIMIT_OPTION,
-  show,
+  type OutputField,
+  type ResultDescriber,
   showList,
-  showWarned,
+  showResult,
+  showResultWithWarnings,
 } from './terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION, type SideEffect } from './terminal/losses.ts';
 import { canAsk, confirm, YES_OPTION } from './terminal/prompt.ts';
@@ -34,8 +34,8 @@ export const IF_MATCH_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 /** The record whose ETag an operation takes in If-Match. */
-type EtagRecord<Name extends OperationName> = Answer<
-  Extract<OperationName, `GET ${NonNullable<OperationOf<Name>['ifMatch']>}`>
+type EtagRecord<Name extends OperationName> = OperationResponse<
+  Extract<OperationName, `GET ${NonNullable<OperationByName<Name>['ifMatch']>}`>
 >;
 
 /** A command that sends one API request and shows the response. */
@@ -55,14 +55,18 @@ type ApiCommand<
    * Builds the request body before anything is sent.
    * @throws ColonnadeError `misconfigured` for invalid options
    */
-  body?: (input: Input, out: Session['out']) => Body<Name> | Promise<Body<Name>>;
+  body?: (input: Input, out: Session['out']) => OperationBody<Name> | Promise<OperationBody<Name>>;
   /** Describes the action that the user must confirm. `id` is the last path parameter. */
   asks?: (args: Arguments<A>, id: string, options: Options<O>) => string;
   /**
    * Describes a side effect that the command's name doesn't suggest. `before` is the current record, or empty if there
    * is none.
    */
-  effect?: (before: Partial<EtagRecord<Name>>, input: Input, body: Body<Name>) => SideEffect | undefined;
+  effect?: (
+    before: Partial<EtagRecord<Name>>,
+    input: Input,
+    body: OperationBody<Name>,
+  ) => SideEffect | undefined;
   /** Allows the resource to be missing, in which case the request succeeds only if it is still missing. */
   mayBeMissing?: true;
   /** The field name under which to show the ID when the response is empty. Default: `id`. */
@@ -70,29 +74,34 @@ type ApiCommand<
   /** The response contains a token that the API shows only once. --save writes it to a file. */
   makesToken?: true;
   /** Makes this a list command, which prints these columns page by page. */
-  columns?: Columns<Item<Name>>;
+  columns?: Columns<ResponseItem<Name>>;
   /** Replaces `columns` on a terminal. Scripts rely on `columns`, but these can change freely. */
-  columnsForPerson?: Columns<Item<Name>>;
+  columnsForPerson?: Columns<ResponseItem<Name>>;
   /**
    * Builds the query string. By default, a list sends all its options and other commands send none.
    * @throws ColonnadeError `misconfigured`
    */
-  query?: (input: Input) => Query<Name>;
+  query?: (input: Input) => OperationQuery<Name>;
   /** Selects the response fields to show. Default: all of them. */
-  fields?: (response: Answer<Name>) => readonly Field[];
+  fields?: (response: OperationResponse<Name>) => readonly OutputField[];
   /** Replaces `fields` on a terminal. */
-  describe?: Describe<Answer<Name>>;
+  describe?: ResultDescriber<OperationResponse<Name>>;
   /** Replaces the default output. */
-  shows?: (session: Session, response: Answer<Name>, input: Input, requestBody: Body<Name>) => Promise<void>;
+  shows?: (
+    session: Session,
+    response: OperationResponse<Name>,
+    input: Input,
+    requestBody: OperationBody<Name>,
+  ) => Promise<void>;
 };
 
-/** The options that apiCommand adds. In a list command, all other options are filters. */
+/** The options that defineApiCommand adds. In a list command, all other options are filters. */
 type ImpliedOptions = { yes?: boolean } & Record<'limit' | 'if-match' | 'save', string | undefined>;
 
 /**
  * Builds a command from the description of one request. Adds --limit, --if-match, --yes and --save where they apply.
  */
-export function apiCommand<
+export function defineApiCommand<
   const A extends Record<string, ArgumentSpec> = Record<never, never>,
   const O extends Record<string, OptionSpec> = Record<never, never>,
   Name extends OperationName = OperationName,
@@ -132,33 +141,40 @@ export function apiCommand<
         find === undefined ? Object.values(untypedInput.args) : [await find(api, input)]
       ) as string[];
       const paramNames = calls.match(/(?<=:)\w+/gu) ?? [];
-      const params = Object.fromEntries(paramNames.map((name, index) => [name, ids[index]])) as Params<Name>;
+      const params = Object.fromEntries(
+        paramNames.map((name, index) => [name, ids[index]]),
+      ) as OperationParams<Name>;
       const requestQuery = query?.(input);
       if (columns !== undefined)
         return await showList(
           session,
           calls,
-          { params, query: requestQuery ?? (filters as Query<Name>), limit },
+          { params, query: requestQuery ?? (filters as OperationQuery<Name>), limit },
           (session.isForPerson && columnsForPerson) || columns,
         );
       const id = ids[paramNames.length - 1] ?? '';
       if (asks !== undefined) await confirm(asks(input.args, id, input.options), yes === true);
       const needsRecord = etag === undefined || effect !== undefined;
       const before = needsRecord ? await fetchEtagRecord(api, calls, params, mayBeMissing) : undefined;
-      const headers = ifMatch === undefined && etag === undefined ? {} : conditionOn(etag ?? before?.etag);
+      const headers =
+        ifMatch === undefined && etag === undefined ? {} : buildConditionalHeaders(etag ?? before?.etag);
       const confirmSideEffect = () =>
-        confirmLoss(session.out, effect?.(before ?? {}, input, requestBody as Body<Name>), yes === true);
+        confirmLoss(
+          session.out,
+          effect?.(before ?? {}, input, requestBody as OperationBody<Name>),
+          yes === true,
+        );
       if (canAsk()) await confirmSideEffect();
       const call = async () => {
         const response = await api.call(calls, { params, query: requestQuery, body: requestBody, headers });
         // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
         if (!canAsk()) await confirmSideEffect();
-        return (response ?? { [idField]: id }) as Answer<Name> & ValueObject;
+        return (response ?? { [idField]: id }) as OperationResponse<Name> & ValueObject;
       };
-      if (makesToken) return await makeToken(session, save, call);
+      if (makesToken) return await createAndShowToken(session, save, call);
       const response = await call();
-      return await (shows?.(session, response, input, requestBody as Body<Name>) ??
-        show(session, response, fields ?? allFields, describe));
+      return await (shows?.(session, response, input, requestBody as OperationBody<Name>) ??
+        showResult(session, response, fields ?? getAllFields, describe));
     },
   };
 }
@@ -170,7 +186,7 @@ export function apiCommand<
 async function fetchEtagRecord<Name extends OperationName>(
   api: Api,
   name: Name,
-  params: Params<Name>,
+  params: OperationParams<Name>,
   allowMissing = false,
 ): Promise<(EtagRecord<Name> & { etag: string }) | undefined> {
   const ifMatch = ETAG_PATHS.get(name);
@@ -180,7 +196,7 @@ async function fetchEtagRecord<Name extends OperationName>(
 }
 
 /** Returns the header that makes a write conditional on this ETag or, without an ETag, on the record not existing. */
-export function conditionOn(etag: string | undefined): Record<string, string> {
+export function buildConditionalHeaders(etag: string | undefined): Record<string, string> {
   return etag === undefined ? { 'if-none-match': '*' } : { 'if-match': etag };
 }
 
@@ -191,13 +207,17 @@ export function conditionOn(etag: string | undefined): Record<string, string> {
 export async function readModifyWrite<Name extends OperationName & `PUT ${string}`>(
   session: Session,
   name: Name,
-  { params, etag }: { params: Params<Name>; etag?: string | undefined },
-  change: (before: EtagRecord<Name>) => Promise<Body<Name>>,
+  { params, etag }: { params: OperationParams<Name>; etag?: string | undefined },
+  change: (before: EtagRecord<Name>) => Promise<OperationBody<Name>>,
 ): Promise<void> {
   const api = session.api();
   const before = await fetchEtagRecord(api, name, params);
   if (before === undefined) throw new Error(`${name} takes no If-Match`);
   const body = await change(before);
-  const response = await api.call(name, { params, body, headers: conditionOn(etag ?? before.etag) });
-  await showWarned(session, response as ValueObject);
+  const response = await api.call(name, {
+    params,
+    body,
+    headers: buildConditionalHeaders(etag ?? before.etag),
+  });
+  await showResultWithWarnings(session, response as ValueObject);
 }

@@ -41,7 +41,7 @@ type ArgumentValue<A extends ArgumentSpec> = A extends { repeat: true }
 export type Options<O extends Record<string, OptionSpec>> = { [K in keyof O]: OptionValue<O[K]> };
 export type Arguments<A extends Record<string, ArgumentSpec>> = { [K in keyof A]: ArgumentValue<A[K]> };
 
-export type Given = {
+export type CommandInput = {
   args: Readonly<Record<string, string | readonly string[] | undefined>>;
   options: Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
 };
@@ -68,10 +68,10 @@ export type Command = {
    * @returns the exit code, or nothing for 0
    * @throws ColonnadeError
    */
-  run(session: Session, input: Given): Promise<number> | Promise<void>;
+  run(session: Session, input: CommandInput): Promise<number> | Promise<void>;
 };
 
-export function callsOf({ calls = [] }: Command): readonly OperationName[] {
+export function listCommandOperations({ calls = [] }: Command): readonly OperationName[] {
   return [calls].flat();
 }
 

@@ -3,7 +3,7 @@ import { COMMAND_SOURCES } from './commands.generated.ts';
 import { withForce } from './force.ts';
 import { withReason } from './reason.ts';
 import { withReview } from './review.ts';
-import { completion } from './terminal/completion.ts';
+import { completionCommand } from './terminal/completion.ts';
 
 /**
  * Loads the commands, sorted by name. The help, completion, reference and tests are derived from this list.
@@ -14,7 +14,7 @@ export async function loadCommands(firstWord = ''): Promise<readonly Command[]> 
   const matchingSources = COMMAND_SOURCES.filter(([firstWords]) => firstWords.includes(firstWord));
   const sources = matchingSources.length > 0 ? matchingSources : COMMAND_SOURCES;
   const commands = (await Promise.all(sources.map(([, load]) => load()))).flat();
-  return [...commands.map(withForce).map(withReview).map(withReason), completion].sort((a, b) =>
+  return [...commands.map(withForce).map(withReview).map(withReason), completionCommand].sort((a, b) =>
     comparePaths(a.path, b.path),
   );
 }

@@ -67,7 +67,7 @@ const EXIT_BY_ERROR_CODE: Readonly<Record<ErrorCode, keyof typeof EXIT>> = {
   internal: 'unexpected',
 };
 
-export function exitCodeOf(error: unknown): number {
+export function getExitCode(error: unknown): number {
   return error instanceof ColonnadeError
     ? EXIT[EXIT_BY_ERROR_CODE[error.code] ?? 'unexpected']
     : EXIT.unexpected;
@@ -81,7 +81,7 @@ export function usageError(message: string): ColonnadeError {
 /** A usage error that doesn't point to --help, because the help would add nothing. */
 export class Refusal extends ColonnadeError {}
 
-export function refusal(message: string): ColonnadeError {
+export function refusalError(message: string): ColonnadeError {
   return new Refusal('misconfigured', message);
 }
 
@@ -95,11 +95,11 @@ export class NotFoundWithHint extends ColonnadeError {
 /**
  * Returns a `catch` handler for operations on a user-supplied file. The handler throws ColonnadeError `misconfigured`.
  */
-export function refuseFile(
+export function createFileErrorHandler(
   file: string,
   problem = 'cannot be read',
 ): (error: NodeJS.ErrnoException) => never {
   return ({ code, message }) => {
-    throw refusal(`${file} ${problem}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`);
+    throw refusalError(`${file} ${problem}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`);
   };
 }

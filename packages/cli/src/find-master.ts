@@ -1,18 +1,21 @@
 import type { Api } from '@colonnade/api-client';
-import { closest } from '@colonnade/contracts/closest';
-import type { Given } from './command.ts';
-import { refusal, usageError } from './errors.ts';
+import { findClosestName } from '@colonnade/contracts/closest';
+import type { CommandInput } from './command.ts';
+import { refusalError, usageError } from './errors.ts';
 import type { Session } from './session.ts';
-import type { Parsed } from './terminal/command-line.ts';
-import { namesOf } from './terminal/names.ts';
+import type { ParsedCommandLine } from './terminal/command-line.ts';
+import { fetchResourceNames } from './terminal/names.ts';
 
-export type NamedMinion = { master: string; minion_id: string };
+export type MinionRef = { master: string; minion_id: string };
 
 /**
  * Fills in each omitted master, if exactly one master has the minion.
  * @throws ColonnadeError `misconfigured`
  */
-export async function withMasters(session: Session, { command, given }: Parsed): Promise<Given> {
+export async function fillInMasters(
+  session: Session,
+  { command, given }: ParsedCommandLine,
+): Promise<CommandInput> {
   const options = { ...given.options };
   for (const [name, { masterOf }] of Object.entries(command.options)) {
     const id = masterOf === undefined ? undefined : options[masterOf];
@@ -29,7 +32,7 @@ export async function withMasters(session: Session, { command, given }: Parsed):
  * @throws ColonnadeError `misconfigured` if several masters have it
  */
 export async function findMaster(api: Api, id: string, option = 'master'): Promise<string | undefined> {
-  const masters = await listMasters(api, id);
+  const masters = await listMastersWithMinion(api, id);
   if (masters.length < 2) return masters[0];
   throw usageError(
     `several masters have ${id}: add ${masters.map((master) => `--${option} ${master}`).join(' or ')}`,
@@ -40,10 +43,11 @@ export async function findMaster(api: Api, id: string, option = 'master'): Promi
  * Reads a --minion option of the form MASTER/ID, or just ID if exactly one master has the minion.
  * @throws ColonnadeError `misconfigured`
  */
-export async function resolveMinion(session: Session, text: string): Promise<NamedMinion> {
+export async function resolveMinion(session: Session, text: string): Promise<MinionRef> {
   const [, explicitMaster, id = ''] = /^(?:([^/]*)\/)?(.*)$/u.exec(text) ?? [];
   if (explicitMaster === '' || id === '') throw usageError(`--minion: "${text}" is neither ID nor MASTER/ID`);
-  const masters = explicitMaster === undefined ? await listMasters(session.api(), id) : [explicitMaster];
+  const masters =
+    explicitMaster === undefined ? await listMastersWithMinion(session.api(), id) : [explicitMaster];
   const [master, otherMaster] = masters;
   if (master === undefined) throw await buildUnknownMinionError(session, id, `use --minion MASTER/${id}`);
   if (otherMaster === undefined) return { master, minion_id: id };
@@ -53,15 +57,18 @@ export async function resolveMinion(session: Session, text: string): Promise<Nam
 }
 
 /** Lists the masters that have a minion with this ID, as far as the caller's role can see. */
-export async function listMasters(api: Api, id: string): Promise<string[]> {
+export async function listMastersWithMinion(api: Api, id: string): Promise<string[]> {
   const minions = await api.readAll('GET /minions', { search: id });
   return minions.filter((minion) => minion.id === id).map(({ master }) => master);
 }
 
 async function buildUnknownMinionError({ api }: Session, id: string, advice: string): Promise<Error> {
-  const suggestion = closest(id, await namesOf(api, [], 'minion', { start: id.slice(0, 1) }));
+  const suggestion = findClosestName(
+    id,
+    await fetchResourceNames(api, [], 'minion', { start: id.slice(0, 1) }),
+  );
   const hint = suggestion === undefined ? 'if' : `did you mean ${suggestion}? If`;
-  return refusal(
+  return refusalError(
     `no master has a minion ${id}; ${hint} it was deleted or your role cannot list it, ${advice}`,
   );
 }

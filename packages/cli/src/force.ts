@@ -1,9 +1,9 @@
 import { type Api, FORCEABLE } from '@colonnade/api-client';
-import { type Command, callsOf } from './command.ts';
+import { type Command, listCommandOperations } from './command.ts';
 
 /** Adds `--force` to a command that changes pillars, and returns other commands unchanged. */
 export function withForce(command: Command): Command {
-  if (!callsOf(command).some((name) => FORCEABLE.has(name))) return command;
+  if (!listCommandOperations(command).some((name) => FORCEABLE.has(name))) return command;
   return {
     ...command,
     options: { ...command.options, force: { help: 'write even if it breaks references' } },

@@ -1,6 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
-import { refuseFile } from './errors.ts';
+import { createFileErrorHandler } from './errors.ts';
 
 const PRIVATE_MODE = 0o600;
 
@@ -13,7 +13,9 @@ export async function writeNewFile(file: string, content: AsyncIterable<Uint8Arr
   const draft = `${file}.part`;
   // Reserve both names first, because `replaceFile` would overwrite existing files.
   const reserve = (name: string): Promise<void> =>
-    writeFile(name, '', { flag: 'wx', mode: PRIVATE_MODE }).catch(refuseFile(file, 'cannot be created'));
+    writeFile(name, '', { flag: 'wx', mode: PRIVATE_MODE }).catch(
+      createFileErrorHandler(file, 'cannot be created'),
+    );
   await reserve(file);
   try {
     await reserve(draft);

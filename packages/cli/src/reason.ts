@@ -1,5 +1,5 @@
 import { LIMITS } from '@colonnade/contracts';
-import { type Command, callsOf, type Given } from './command.ts';
+import { type Command, type CommandInput, listCommandOperations } from './command.ts';
 import { usageError } from './errors.ts';
 
 export const REASON_OPTION = {
@@ -8,7 +8,7 @@ export const REASON_OPTION = {
 
 /** Adds `--reason` to a command that writes. The session sends the reason with each request. */
 export function withReason(command: Command): Command {
-  if (callsOf(command).every((name) => name.startsWith('GET '))) return command;
+  if (listCommandOperations(command).every((name) => name.startsWith('GET '))) return command;
   return { ...command, options: { ...command.options, ...REASON_OPTION } };
 }
 
@@ -16,7 +16,7 @@ export function withReason(command: Command): Command {
  * Validates `--reason` before the command prompts or sends anything.
  * @throws ColonnadeError `misconfigured`
  */
-export function reasonOf({ options: { reason } }: Given): string | undefined {
+export function parseReasonOption({ options: { reason } }: CommandInput): string | undefined {
   if (typeof reason !== 'string') return undefined;
   if (Buffer.byteLength(reason) <= LIMITS.reasonBytes && !/\p{Cc}/u.test(reason.trim())) return reason;
   throw usageError(`--reason must be one line of at most ${LIMITS.reasonBytes} bytes`);

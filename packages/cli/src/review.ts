@@ -1,7 +1,7 @@
 import { type ProposalCreated, REVIEWABLE, type ReviewMode } from '@colonnade/api-client';
 import type { ProposalView } from '@colonnade/contracts';
-import { parsePath, readKey, showPath } from '@colonnade/value/outline';
-import { type Command, callsOf, type Given } from './command.ts';
+import { decodeOutlineKey, describeFieldPath, parsePath } from '@colonnade/value/outline';
+import { type Command, type CommandInput, listCommandOperations } from './command.ts';
 import { EXIT, usageError } from './errors.ts';
 import type { Session } from './session.ts';
 import { escapeLine } from './terminal/escape.ts';
@@ -22,7 +22,7 @@ const FOR_GIT_OPTION = {
  * request.
  */
 export function withReview(command: Command): Command {
-  if (!callsOf(command).some((name) => REVIEWABLE.has(name))) return command;
+  if (!listCommandOperations(command).some((name) => REVIEWABLE.has(name))) return command;
   const forGit = SECRET_WRITING_COMMANDS.includes(command.path.join(' ')) && FOR_GIT_OPTION;
   return { ...command, options: { ...command.options, ...forGit, ...REVIEW_OPTIONS } };
 }
@@ -31,7 +31,7 @@ export function withReview(command: Command): Command {
  * Validates the review options before the command prompts or sends anything.
  * @throws ColonnadeError `misconfigured`
  */
-export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode | undefined {
+export function parseReviewMode({ path }: Command, { options }: CommandInput): ReviewMode | undefined {
   const mode = (['for-git', 'propose', 'emergency'] as const).find((name) => options[name] === true);
   if (mode !== 'emergency' && options.emergency === true)
     throw usageError(`use either --${mode} or --emergency, not both`);
@@ -45,7 +45,7 @@ export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode |
  * @param missingPermission a permission that applying the proposal needs, and that its author doesn't have
  * @returns the exit code
  */
-export async function tellProposed(
+export async function printProposalCreated(
   { out, json }: Session,
   { proposal }: ProposalCreated,
   missingPermission?: string,
@@ -87,15 +87,15 @@ function printSealedLines(
   for (const { id, path } of fields) {
     const keys = parsePath(path);
     const key = keys.at(-1);
-    const label = key === undefined ? name : String(readKey(key));
+    const label = key === undefined ? name : String(decodeOutlineKey(key));
     const yamlKey = /^[\w.-]+$/u.test(label) ? label : JSON.stringify(label);
-    out.note(`${verb} ${showPath(keys, name)} through git, with this line in its file:`);
+    out.note(`${verb} ${describeFieldPath(keys, name)} through git, with this line in its file:`);
     out.note(`  ${/^\d+$/u.test(yamlKey) ? '' : `${yamlKey}: `}!sealed ${id}`);
   }
 }
 
 /** Tells the writer which checks each emergency skipped. The write is done, so a failed lookup is not an error. */
-export async function tellEmergencies({ out, api, emergencies }: Session): Promise<void> {
+export async function printEmergencies({ out, api, emergencies }: Session): Promise<void> {
   for (const id of emergencies) {
     const proposal = await api()
       .call('GET /proposals/:id', { params: { id } })

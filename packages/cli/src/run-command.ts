@@ -1,15 +1,15 @@
 import { ProposalCreated } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode, LIMITS } from '@colonnade/contracts';
-import { closest } from '@colonnade/contracts/closest';
+import { findClosestName } from '@colonnade/contracts/closest';
 import { loadCommands } from './commands.ts';
 import { NotFoundWithHint } from './errors.ts';
-import { withMasters } from './find-master.ts';
-import { tellEmergencies, tellProposed } from './review.ts';
+import { fillInMasters } from './find-master.ts';
+import { printEmergencies, printProposalCreated } from './review.ts';
 import type { Session } from './session.ts';
-import type { Parsed } from './terminal/command-line.ts';
-import { confirmationOf } from './terminal/confirmations.ts';
-import { kindOf, namesOf } from './terminal/names.ts';
-import { nextStepOf } from './terminal/next-steps.ts';
+import type { ParsedCommandLine } from './terminal/command-line.ts';
+import { getConfirmationFormatter } from './terminal/confirmations.ts';
+import { fetchResourceNames, getResourceKind } from './terminal/names.ts';
+import { getNextStepSuggester } from './terminal/next-steps.ts';
 
 const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
 
@@ -17,14 +17,14 @@ const NOT_FOUND_CODES: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'u
  * Runs a command, and adds a "did you mean" hint to errors about names that don't exist.
  * @throws whatever the command throws
  */
-export async function runCommand(session: Session, parsed: Parsed): Promise<unknown> {
+export async function runCommand(session: Session, parsed: ParsedCommandLine): Promise<unknown> {
   try {
-    const input = await withMasters(session, parsed);
-    const confirmation = confirmationOf(parsed.command, input);
-    const nextStep = nextStepOf(parsed.command, input, session.chosen);
+    const input = await fillInMasters(session, parsed);
+    const confirmation = getConfirmationFormatter(parsed.command, input);
+    const nextStep = getNextStepSuggester(parsed.command, input, session.chosen);
     return await parsed.command.run({ ...session, confirmation, nextStep }, input);
   } catch (error) {
-    if (error instanceof ProposalCreated) return await tellProposed(session, error);
+    if (error instanceof ProposalCreated) return await printProposalCreated(session, error);
     if (!(error instanceof ColonnadeError)) throw error;
     const { code, field } = error;
     const isCollectionError = code === 'unprocessable' && /collection|parent/u.test(field ?? '');
@@ -36,7 +36,7 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
     if (hint !== undefined) error.message += `; ${hint}`;
     throw error;
   } finally {
-    await tellEmergencies(session);
+    await printEmergencies(session);
   }
 }
 
@@ -46,23 +46,24 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
  */
 async function findNameHint(
   session: Session,
-  { command, given }: Parsed,
+  { command, given }: ParsedCommandLine,
   missingKind?: string,
 ): Promise<string | undefined> {
   const commands = await loadCommands();
   const fields = { ...given.options, ...given.args };
   const master = typeof fields.master === 'string' ? fields.master : undefined;
   for (const [field, value] of Object.entries(fields)) {
-    const kind = kindOf(command, field);
+    const kind = getResourceKind(command, field);
     if (missingKind !== undefined && kind !== missingKind) continue;
     const words = [value].flat().filter((entry) => typeof entry === 'string');
     for (const word of words.slice(0, 3)) {
-      const find = (start: string) => namesOf(session.api, commands, kind, { start, master });
+      const find = (start: string) => fetchResourceNames(session.api, commands, kind, { start, master });
       const prefixMatches = await find(word);
       if (prefixMatches.includes(word)) continue;
       const id = kind === 'collection' ? await findCollectionNamed(session, word) : undefined;
       if (id !== undefined) return `the collection named "${word}" has the ID ${id}`;
-      const suggestion = closest(word, prefixMatches) ?? closest(word, await find(word.slice(0, 1)));
+      const suggestion =
+        findClosestName(word, prefixMatches) ?? findClosestName(word, await find(word.slice(0, 1)));
       if (suggestion !== undefined) return `did you mean ${suggestion}?`;
     }
   }

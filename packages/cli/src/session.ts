@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
 import { type Api, createApi, type ReviewMode } from '@colonnade/api-client';
 import type { Inspector } from '@colonnade/bus';
-import { traceOfEnv } from '@colonnade/contracts';
+import { readTraceFromEnv } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import { usageError } from './errors.ts';
-import { apiSettings, busSettings, type Chosen } from './host/profiles.ts';
+import { type ProfileSelection, resolveApiSettings, resolveBusSettings } from './host/profiles.ts';
 import { createOutput, type Output } from './terminal/output.ts';
 
 /** The context that every command runs in: API access, output and cancellation. */
@@ -17,7 +17,7 @@ export type Session = {
   readonly csv: boolean;
   readonly signal: AbortSignal;
   readonly env: NodeJS.ProcessEnv;
-  readonly chosen: Chosen;
+  readonly chosen: ProfileSelection;
   /** Whether writes are sent as proposals or as emergency changes. */
   readonly review?: ReviewMode | undefined;
   /** The IDs of the proposals that record this command's emergency writes. */
@@ -78,8 +78,8 @@ export function createSession(
     emergencies,
     api() {
       if (api !== undefined) return api;
-      const { url, token, caFile, otherUrls } = apiSettings(env, selection);
-      trustAuthority(caFile);
+      const { url, token, caFile, otherUrls } = resolveApiSettings(env, selection);
+      trustCaFile(caFile);
       const { reason, review } = options;
       const onEmergency = (id: string) => emergencies.push(id);
       const onOutcome = isHumanReadable ? (outcome: Value) => outcomes.push(outcome) : undefined;
@@ -87,7 +87,7 @@ export function createSession(
         signal,
         timeoutMs: TIMEOUT_MS,
         otherUrls,
-        trace: traceOfEnv(env),
+        trace: readTraceFromEnv(env),
         reason,
         review,
         onEmergency,
@@ -98,7 +98,7 @@ export function createSession(
     withReason: (reason) =>
       createSession(env, signal, { ...options, reason: options.reason ?? reason }, emergencies, outcomes),
     async inspector(timeoutMs) {
-      const { url, ...credentials } = busSettings(env, selection);
+      const { url, ...credentials } = resolveBusSettings(env, selection);
       const warn = (_fields: object, message: string) => out.note(`warning: ${message}`);
       // Import lazily, because most commands don't need a NATS client.
       const { connectInspector } = await import('@colonnade/bus');
@@ -117,7 +117,7 @@ export function createSession(
  * Trusts a CA for the whole process, because `fetch` has no per-request CA option.
  * @throws ColonnadeError `misconfigured`
  */
-export function trustAuthority(file: string | undefined): void {
+export function trustCaFile(file: string | undefined): void {
   if (file === undefined) return;
   try {
     tls.setDefaultCACertificates([...tls.getCACertificates('default'), readFileSync(file, 'utf8')]);

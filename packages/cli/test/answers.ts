@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { before, test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import { orderedText } from '@colonnade/value';
-import { type TestStack, writeEstate } from '../../../test/support/stack.ts';
+import { stringifyOrdered } from '@colonnade/value';
+import { createEstateWriter, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { runAsOnTerminal } from './in-process.ts';
 import { splitWords } from './shell.ts';
-import { type Cli, privateFile } from './support.ts';
+import { type TestCli, writePrivateFile } from './support.ts';
 
 const HOSTS = ['a', 'b', 'c', 'd'].map((letter) => `edge-${letter}`);
 
 /** Needs the master `salt`. It enables reviews, so it must run last. */
-export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): void {
+export function testTerminalOutput(getContext: () => { cli: TestCli; stack: TestStack }): void {
   async function runOnTerminal(line: string, { code = 0, user = '' } = {}): Promise<string> {
     const { env, dir } = getContext().cli;
     const token = user === '' ? {} : { COLONNADE_TOKEN_FILE: path.join(dir, user, 'token') };
@@ -24,7 +24,7 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
   const pipe = async (line: string) => (await getContext().cli.pipe(splitWords(line))).stdout;
 
   before(async () => {
-    const write = writeEstate(getContext().stack.api);
+    const write = createEstateWriter(getContext().stack.api);
     await write.collection('edge');
     await runOnTerminal('collection create cdn --parent edge');
     for (const id of HOSTS) await write.minion('salt', id, ['cdn']);
@@ -56,7 +56,7 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
     const { api } = getContext().stack;
     const body = { tgt_type: 'root', name: 'quiet', value: { pin: 'hunter2' } };
     const created = await api.call('POST', '/pillars', body);
-    assert.doesNotMatch(orderedText(created.value ?? null), /outcome/u);
+    assert.doesNotMatch(stringifyOrdered(created.value ?? null), /outcome/u);
     const sealed = await api.call(
       'PUT',
       `${created.headers.get('location')}/outline`,
@@ -64,8 +64,8 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
       { 'if-match': created.headers.get('etag') ?? '', prefer: 'return=representation, outcome' },
     );
     assert.equal(sealed.headers.get('preference-applied'), 'outcome');
-    assert.match(orderedText(sealed.value ?? null), /"outcome":.*"path":"quiet:pin"/u);
-    assert.doesNotMatch(orderedText(sealed.value ?? null), /hunter2/u);
+    assert.match(stringifyOrdered(sealed.value ?? null), /"outcome":.*"path":"quiet:pin"/u);
+    assert.doesNotMatch(stringifyOrdered(sealed.value ?? null), /hunter2/u);
   });
 
   test('a write warns if its new value loses for every minion, but not if it only equals the inherited one', async () => {
@@ -108,7 +108,7 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
       ),
     );
     await getContext().stack.addMaster('spare');
-    await writeEstate(getContext().stack.api).minion('spare', 'edge-b', []);
+    await createEstateWriter(getContext().stack.api).minion('spare', 'edge-b', []);
     assert.match(
       await runOnTerminal('pillar get via --minion edge-b', { code: 2 }),
       /add --master salt or --master spare/u,
@@ -130,7 +130,7 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
   });
 
   test('exposure and task create need MASTER/ID only if several masters have the minion', async () => {
-    await privateFile(getContext().cli.dir, 'job.yaml', 'type: object');
+    await writePrivateFile(getContext().cli.dir, 'job.yaml', 'type: object');
     await runOnTerminal('template create job --schema job.yaml');
     assert.match(await runOnTerminal('exposure --minion edge-a'), /^This list is for salt\/edge-a\.$/mu);
     assert.match(
@@ -166,7 +166,7 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
   });
 
   test('a list has one row for a per-minion recipe, but a script gets every value', async () => {
-    await privateFile(getContext().cli.dir, 'each.yaml', 'key: !generate {type: password, per: minion}');
+    await writePrivateFile(getContext().cli.dir, 'each.yaml', 'key: !generate {type: password, per: minion}');
     await runOnTerminal('pillar create each --collection cdn --value-file each.yaml');
     await waitFor(
       'the values',
@@ -187,7 +187,7 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
       id,
       collections: ['cdn', 'extra'],
     }));
-    await privateFile(getContext().cli.dir, 'members.json', JSON.stringify(records));
+    await writePrivateFile(getContext().cli.dir, 'members.json', JSON.stringify(records));
     assert.match(
       await runOnTerminal('import members.json --dry-run --effects'),
       /\+ flag +1 +all 4 of (?:cdn|extra)\n/u,
@@ -211,8 +211,8 @@ export function testAnswers(getContext: () => { cli: Cli; stack: TestStack }): v
 
   test('a refusal by an enum lists the allowed values', async () => {
     const { dir } = getContext().cli;
-    await privateFile(dir, 'int.yaml', 'properties: {tabs: {type: int}}');
-    await privateFile(dir, 'enum.yaml', 'enum: [low, high]');
+    await writePrivateFile(dir, 'int.yaml', 'properties: {tabs: {type: int}}');
+    await writePrivateFile(dir, 'enum.yaml', 'enum: [low, high]');
     assert.match(
       await runOnTerminal('schema set tier --base --schema int.yaml', { code: 7 }),
       /tabs\/type: must be one of "array", "boolean", "integer"/u,

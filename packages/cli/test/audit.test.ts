@@ -5,15 +5,15 @@ import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import {
   CHAIN_START,
+  computeNextHead,
   formatHeader,
   formatRecord,
+  getLogFileNames,
   JOURNAL_FORMAT,
-  namesOf,
-  nextHead,
 } from '@colonnade/audit-log';
-import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { bundledCli, type Cli, privateFile } from './support.ts';
+import { createBundledCli, type TestCli, writePrivateFile } from './support.ts';
 
 const skip = skipWithoutPrograms('python3');
 
@@ -45,7 +45,7 @@ function buildEvent(seq: number): string {
  * Writes a log as audit-sink would: the first 20 records in a rotated, compressed file, and the rest in the active one.
  */
 async function writeLog(log: string): Promise<{ gz: string }> {
-  const names = namesOf(log);
+  const names = getLogFileNames(log);
   await mkdir(names.dir, { recursive: true });
   const rotated = names.rotatedAt(ROTATED);
   const chain = { head: CHAIN_START, seq: 0, previous: '' };
@@ -69,7 +69,7 @@ async function writeLog(log: string): Promise<{ gz: string }> {
       const line = buildEvent(chain.seq);
       text += `${line}\n`;
       const record = { kind: 'e', seq: chain.seq, storedAtNs: BigInt(chain.seq) } as const;
-      chain.head = nextHead(chain.head, record, Buffer.from(line));
+      chain.head = computeNextHead(chain.head, record, Buffer.from(line));
       journal += formatRecord({ ...record, end: Buffer.byteLength(text), head: chain.head });
     }
     await writeFile(file, text);
@@ -85,13 +85,13 @@ const ids = (from: number, to: number) => Array.from({ length: to - from + 1 }, 
 
 describe('colonnade audit with rotated and compressed files', () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
-  let webhook: Awaited<ReturnType<typeof startWebhook>>;
+  let cli: TestCli;
+  let webhook: Awaited<ReturnType<typeof startFakeWebhook>>;
   let config: string;
   let log: string;
   before(async () => {
-    cli = resources.use(await bundledCli());
-    webhook = resources.use(await startWebhook());
+    cli = resources.use(await createBundledCli());
+    webhook = resources.use(await startFakeWebhook());
     config = await writeKubeconfig(cli.dir, { server: webhook.url });
     log = path.join(cli.dir, 'log', 'audit.log');
     await writeLog(log);
@@ -174,7 +174,7 @@ describe('colonnade audit with rotated and compressed files', () => {
   });
 
   test("replay applies the webhook's policy, from the option or from audit-sink's setting", async () => {
-    const policy = await privateFile(
+    const policy = await writePrivateFile(
       cli.dir,
       'policy.yaml',
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- {level: None, verbs: [get]}\n- {level: Metadata}\n',
@@ -192,7 +192,7 @@ describe('colonnade audit with rotated and compressed files', () => {
       assert.ok(webhook.taken.every((event) => !('requestObject' in (event as object))));
       assert.equal((result as { filtered: number }).filtered, 2);
     }
-    const badPolicy = await privateFile(
+    const badPolicy = await writePrivateFile(
       cli.dir,
       'bad.yaml',
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: []\n',
@@ -233,7 +233,7 @@ describe('colonnade audit with rotated and compressed files', () => {
   test('reports records that are not in a journal, and neither shows nor sends them', async () => {
     const forgedLog = path.join(cli.dir, 'forged', 'audit.log');
     await writeLog(forgedLog);
-    await writeFile(namesOf(forgedLog).rotatedAt('2020-01-01T00-00-00.000'), `${buildEvent(31)}\n`);
+    await writeFile(getLogFileNames(forgedLog).rotatedAt('2020-01-01T00-00-00.000'), `${buildEvent(31)}\n`);
     const findResult = await cli.pipe(['audit', 'find', '--log', forgedLog, '--json']);
     assert.deepEqual([findResult.code, findResult.stdout.trimEnd().split('\n').length], [8, COUNT]);
     assert.match(findResult.stderr, /audit-2020-01-01T00-00-00\.000\.log has no journal/u);

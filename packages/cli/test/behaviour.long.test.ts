@@ -8,10 +8,10 @@ import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { freePort } from '../../../test/support/free-port.ts';
-import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
+import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from './support.ts';
 
 const root = { tgt_type: 'root' };
 
@@ -47,15 +47,15 @@ async function startBreakableProxy(port: number) {
 describe('guarantees of every command', () => {
   const resources = new AsyncDisposableStack();
   let stack: TestStack;
-  let cli: Cli;
+  let cli: TestCli;
   /** The port of a server that resets every connection. */
   let port: number;
   before(async () => {
     const broken = resources.use(net.createServer((socket) => socket.resetAndDestroy()));
     await new Promise<void>((resolve) => broken.listen(0, '127.0.0.1', resolve));
     ({ port } = broken.address() as net.AddressInfo);
-    stack = resources.use(await stackForTests());
-    cli = resources.use(await bundledCli(environmentOf(stack)));
+    stack = resources.use(await startTestStack());
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
   });
   after(() => resources.disposeAsync());
 
@@ -63,7 +63,7 @@ describe('guarantees of every command', () => {
     const viewer = await cli.pipe(['token', 'create', 'vic', '--role', 'viewer', '--save', 'vic', '--json']);
     assert.equal(viewer.code, 0, viewer.stderr);
     const asViewer = { COLONNADE_TOKEN_FILE: path.join(cli.dir, 'vic', 'token') };
-    await writeEstate(stack.api).pillar(root, 'there', 1n);
+    await createEstateWriter(stack.api).pillar(root, 'there', 1n);
     const cases: [number, string[], Record<string, string>?][] = [
       [2, ['pillar', 'get']],
       [2, ['pillar', 'list', '--nonsense']],
@@ -112,7 +112,7 @@ describe('guarantees of every command', () => {
     const env = { COLONNADE_URL: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
     const refused = await cli.pipe(['status'], { env }).finally(() => proxy[Symbol.asyncDispose]());
     assert.match(refused.stderr, /were not checked: .* 502/u);
-    const unreachableEnv = { COLONNADE_URL: `http://127.0.0.1:${await freePort()}` };
+    const unreachableEnv = { COLONNADE_URL: `http://127.0.0.1:${await findFreePort()}` };
     const unreachableResult = await cli.pipe(['status', '--json'], { env: unreachableEnv });
     assert.match(unreachableResult.stdout, /were not checked: .*ECONNREFUSED/u);
     const noUrlResult = await cli.pipe(['status'], { env: { COLONNADE_URL: '' } });
@@ -135,7 +135,7 @@ describe('guarantees of every command', () => {
       const { stdout } = await cli.pipe([...command, '--help']);
       assert.match(stdout, /\(required\)/u, command.join(' '));
     }
-    const list = await privateFile(cli.dir, 'list.yaml', '[1]\n');
+    const list = await writePrivateFile(cli.dir, 'list.yaml', '[1]\n');
     const sendResult = await cli.pipe(['inventory', 'send', 'salt', 'web-1', '--file', list]);
     assert.equal(sendResult.code, 2, sendResult.stderr);
     const noNatsResult = await cli.pipe(['status'], { env: { COLONNADE_NATS_URL: '' } });
@@ -151,8 +151,8 @@ describe('guarantees of every command', () => {
 
   test('data cannot control the terminal, and a pipe gets a secret byte for byte', async () => {
     const text = 'a\u001b]0;owned\u0007\u009b2J\u202eb\n';
-    await writeEstate(stack.api).pillar(root, 'hostile', text);
-    await writeEstate(stack.api).pillar(root, 'hostile_secret', text, true);
+    await createEstateWriter(stack.api).pillar(root, 'hostile', text);
+    await createEstateWriter(stack.api).pillar(root, 'hostile_secret', text, true);
     const hostile = /\u0007|\u009b|\u001b\]|\u202e/u;
     for (const args of [
       ['pillar', 'list', '--root'],
@@ -208,8 +208,8 @@ describe('guarantees of every command', () => {
   });
 
   test('a conflicting edit overwrites nothing, shows the other change, and keeps the edited text', async () => {
-    const { pid } = await writeEstate(stack.api).pillar(root, 'edited', 'before');
-    const editorScript = await privateFile(cli.dir, 'other.sh', '');
+    const { pid } = await createEstateWriter(stack.api).pillar(root, 'edited', 'before');
+    const editorScript = await writePrivateFile(cli.dir, 'other.sh', '');
     await writeFile(
       editorScript,
       `"${process.execPath}" "$1" pillar set edited --root --value '"theirs"' >/dev/null\nsed -i s/before/mine/ "$2"\n`,
@@ -241,7 +241,7 @@ describe('guarantees of every command', () => {
       // The reader closes the pipe before the second line is written.
       ['changes --since 0', /^141\n$/u],
     ] as const) {
-      await writeEstate(stack.api).pillar(root, `gone_${args.length}`, 1n);
+      await createEstateWriter(stack.api).pillar(root, `gone_${args.length}`, 1n);
       const line = `"${process.execPath}" "${bundle}" ${args} | true; echo "\${PIPESTATUS[0]}"`;
       const { stdout, stderr } = await promisify(execFile)('bash', ['-c', line], { env: cli.env });
       assert.match(stdout, code);
@@ -250,7 +250,7 @@ describe('guarantees of every command', () => {
   });
 
   test('changes resumes after a broken connection, and stops when asked to', async () => {
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
     const api = new URL(stack.stack.api.url);
     await using proxy = await startBreakableProxy(Number(api.port));
     const bundle = path.join(cli.dir, 'colonnade.cjs');

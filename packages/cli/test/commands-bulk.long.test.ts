@@ -1,16 +1,16 @@
 import { after, before, describe } from 'node:test';
-import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
+import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
-import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
+import { createBundledCli, getStackEnv, type TestCli, testSteps } from './support.ts';
 
 describe('bulk commands', () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
+  let cli: TestCli;
   before(async () => {
-    const stack = resources.use(await stackForTests());
-    const write = writeEstate(stack.api);
+    const stack = resources.use(await startTestStack());
+    const write = createEstateWriter(stack.api);
     await write.pillar({ tgt_type: 'root' }, 'motd', 'hello');
-    cli = resources.use(await bundledCli(environmentOf(stack)));
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
   });
   after(() => resources.disposeAsync());
 

@@ -1,24 +1,24 @@
 import { after, before, describe } from 'node:test';
 import { startOidcIssuer } from '../../../services/pillar-api/test/oidc-issuer.ts';
-import { stackForTests } from '../../../test/support/stack.ts';
+import { startTestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
-import { bundledCli, type Cli, environmentOf, privateFile, testSteps } from './support.ts';
+import { createBundledCli, getStackEnv, type TestCli, testSteps, writePrivateFile } from './support.ts';
 
 describe('estate commands', () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
+  let cli: TestCli;
   before(async () => {
     const dir = resources.use(await tempDir('roles'));
-    const roles = await privateFile(dir.path, 'roles.json', '[{"group":"operators","role":"viewer"}]');
+    const roles = await writePrivateFile(dir.path, 'roles.json', '[{"group":"operators","role":"viewer"}]');
     // Revocations need an issuer.
     const { url } = resources.use(await startOidcIssuer('colonnade'));
     const issuer = { OIDC_ISSUER: url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles };
-    const stack = resources.use(await stackForTests({ env: { ...issuer, KMS_KEY_PREPUBLISH_S: '0' } }));
-    cli = resources.use(await bundledCli(environmentOf(stack)));
-    await privateFile(cli.dir, 'inventory.yaml', '{os: {name: Debian}}\n');
-    await privateFile(cli.dir, 'order.yaml', '{type: object, required: [total]}\n');
-    await privateFile(cli.dir, 'rule.yaml', '{field: os.name, op: eq, value: Debian}\n');
+    const stack = resources.use(await startTestStack({ env: { ...issuer, KMS_KEY_PREPUBLISH_S: '0' } }));
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
+    await writePrivateFile(cli.dir, 'inventory.yaml', '{os: {name: Debian}}\n');
+    await writePrivateFile(cli.dir, 'order.yaml', '{type: object, required: [total]}\n');
+    await writePrivateFile(cli.dir, 'rule.yaml', '{field: os.name, op: eq, value: Debian}\n');
   });
   after(() => resources.disposeAsync());
 

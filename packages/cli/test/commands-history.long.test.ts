@@ -3,22 +3,22 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
+import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
 import { HISTORY_STEPS } from './steps/history.ts';
-import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
+import { createBundledCli, getStackEnv, MODES, type TestCli, testSteps } from './support.ts';
 
 describe('history commands', () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
-  let write: ReturnType<typeof writeEstate>;
+  let cli: TestCli;
+  let write: ReturnType<typeof createEstateWriter>;
   before(async () => {
-    const stack = resources.use(await stackForTests());
+    const stack = resources.use(await startTestStack());
     for (const master of ['salt', 'west']) await stack.addMaster(master);
-    write = writeEstate(stack.api);
+    write = createEstateWriter(stack.api);
     await write.collection('shop');
     const movers = [...MODES, 'all'].map((mode) => `${mode}-mover`);
     for (const name of [...movers, 'stays']) await write.minion('salt', name, []);
-    cli = resources.use(await bundledCli(environmentOf(stack)));
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
   });
   after(() => resources.disposeAsync());
 

@@ -3,10 +3,10 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { HOOK, HOOK_STEPS } from './steps/hooks.ts';
-import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
+import { HOOK_NAME, HOOK_STEPS } from './steps/hooks.ts';
+import { createBundledCli, getStackEnv, MODES, type TestCli, testSteps } from './support.ts';
 
 const script = `#!/bin/sh
 # HOOK_KILL_TIMEOUT=9s
@@ -20,7 +20,7 @@ exit 33
  * the commands leave it alone.
  */
 async function prepare({ api, stack, addMaster }: TestStack): Promise<string> {
-  const estate = writeEstate(api);
+  const estate = createEstateWriter(api);
   await addMaster('salt');
   await estate.minion('salt', 'web-1', []);
   await api.call(
@@ -36,13 +36,13 @@ async function prepare({ api, stack, addMaster }: TestStack): Promise<string> {
     };
     return items.find((candidate) => candidate.updated_count === 1)?.id;
   });
-  const file = path.join(stack.hooksDir, 'node-post-acceptance', HOOK);
+  const file = path.join(stack.hooksDir, 'node-post-acceptance', HOOK_NAME);
   await writeFile(file, script, { mode: 0o755 });
   return generation;
 }
 
 async function prepareDiff({ api }: TestStack): Promise<void> {
-  const estate = writeEstate(api);
+  const estate = createEstateWriter(api);
   const target = { tgt_type: 'minion', master: 'salt', minion_id: 'web-2' };
   await estate.minion('salt', 'web-2', []);
   await estate.pillar(target, 'motd', 'one');
@@ -68,12 +68,12 @@ async function prepareDiff({ api }: TestStack): Promise<void> {
 
 describe('commands for hooks and generations', () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
+  let cli: TestCli;
   let stack: TestStack;
   let generation: string;
   before(async () => {
-    stack = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '1000' } }));
-    cli = resources.use(await bundledCli(environmentOf(stack)));
+    stack = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '1000' } }));
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
     generation = await prepare(stack);
     await prepareDiff(stack);
   });

@@ -5,19 +5,26 @@ import { connectBus } from '@colonnade/bus';
 import { auditDeadSubject, auditSubject, encode, startCall, zDeadLetter } from '@colonnade/contracts';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { MongoClient } from 'mongodb';
-import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
-import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { EVENT_STEPS } from './steps/events.ts';
 import { OPERATE_STEPS } from './steps/operate.ts';
-import { bundledCli, type Cli, environmentOf, MODES, privateFile, testSteps } from './support.ts';
+import {
+  createBundledCli,
+  getStackEnv,
+  MODES,
+  type TestCli,
+  testSteps,
+  writePrivateFile,
+} from './support.ts';
 
 const skip = await skipWithoutMongo();
 
 /** Creates a database with one document in Salt.Box's format. */
 async function createSaltBoxDatabase(
-  cli: Cli,
+  cli: TestCli,
   resources: AsyncDisposableStack,
   captured: Record<string, string>,
 ): Promise<void> {
@@ -46,7 +53,7 @@ async function createSaltBoxDatabase(
   }
   if (user === undefined) return;
   captured.mongoUser = user;
-  captured.mongoPassword = await privateFile(cli.dir, 'mongo-password', password ?? '');
+  captured.mongoPassword = await writePrivateFile(cli.dir, 'mongo-password', password ?? '');
 }
 
 const POISON =
@@ -95,12 +102,12 @@ async function publishBadEvent({ api }: TestStack): Promise<void> {
 describe('operations commands', () => {
   const resources = new AsyncDisposableStack();
   const captured: Record<string, string> = {};
-  let cli: Cli;
+  let cli: TestCli;
   before(async () => {
-    const stack: TestStack = resources.use(await stackForTests({ exchangePort: 0 }));
-    await writeEstate(stack.api).pillar({ tgt_type: 'root' }, 'motd', 'hello');
-    cli = resources.use(await bundledCli(environmentOf(stack)));
-    const webhook = resources.use(await startWebhook());
+    const stack: TestStack = resources.use(await startTestStack({ exchangePort: 0 }));
+    await createEstateWriter(stack.api).pillar({ tgt_type: 'root' }, 'motd', 'hello');
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
+    const webhook = resources.use(await startFakeWebhook());
     captured.webhook = await writeKubeconfig(cli.dir, { server: webhook.url });
     captured.url = stack.stack.api.url;
     captured.tokenFile = path.join(stack.stack.dir, 'secrets', 'admin-token');

@@ -1,19 +1,19 @@
 import { after, before, describe } from 'node:test';
-import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
-import { testAnswers } from './answers.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
+import { testTerminalOutput } from './answers.ts';
 import { testOutlines } from './outlines.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
-import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
+import { createBundledCli, getStackEnv, type TestCli, testSteps } from './support.ts';
 
 describe('pillar commands', () => {
   let stack: TestStack;
-  let cli: Cli;
+  let cli: TestCli;
   before(async () => {
-    stack = await stackForTests();
+    stack = await startTestStack();
     await stack.addMaster('salt');
-    await writeEstate(stack.api).collection('shop');
-    await writeEstate(stack.api).minion('salt', 'web-1', ['shop']);
-    cli = await bundledCli(environmentOf(stack));
+    await createEstateWriter(stack.api).collection('shop');
+    await createEstateWriter(stack.api).minion('salt', 'web-1', ['shop']);
+    cli = await createBundledCli(getStackEnv(stack));
   });
   after(async () => {
     await cli?.[Symbol.asyncDispose]();
@@ -22,5 +22,5 @@ describe('pillar commands', () => {
 
   testSteps(() => cli, PILLAR_STEPS);
   describe('with outlines', () => testOutlines(() => cli));
-  describe('for a person', () => testAnswers(() => ({ cli, stack })));
+  describe('for a person', () => testTerminalOutput(() => ({ cli, stack })));
 });

@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
+import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
 import { openShell, type Shell } from './shell.ts';
 import { POLICY_STEPS } from './steps/policies.ts';
-import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
+import { createBundledCli, getStackEnv, MODES, type TestCli, testSteps } from './support.ts';
 
 describe('commands for policies', () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
+  let cli: TestCli;
   let sh: Shell;
   before(async () => {
-    const stack = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
-    cli = resources.use(await bundledCli(environmentOf(stack)));
+    const stack = resources.use(await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
     await stack.addMaster('salt');
-    for (const id of ['web-1', 'db-1']) await writeEstate(stack.api).minion('salt', id, []);
+    for (const id of ['web-1', 'db-1']) await createEstateWriter(stack.api).minion('salt', id, []);
     sh = await openShell(cli);
     await sh(`echo '{"db-1": "Minion did not return"}' > returns.json`);
     await sh(

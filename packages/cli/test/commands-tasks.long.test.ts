@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
+import { createEstateWriter, startTestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { runAsOnTerminal } from './in-process.ts';
 import { TASK_FILES, TASK_STEPS } from './steps/tasks.ts';
-import { bundledCli, type Cli, environmentOf, privateFile, testSteps } from './support.ts';
+import { createBundledCli, getStackEnv, type TestCli, testSteps, writePrivateFile } from './support.ts';
 
 describe('template and task commands', () => {
   const resources = new AsyncDisposableStack();
-  let cli: Cli;
+  let cli: TestCli;
   before(async () => {
-    const stack = resources.use(await stackForTests());
+    const stack = resources.use(await startTestStack());
     await stack.addMaster('salt');
-    const write = writeEstate(stack.api);
+    const write = createEstateWriter(stack.api);
 
     await write.minion('salt', 'web-1', []);
     await write.pillar({ tgt_type: 'root' }, 'motd', 'hello');
-    cli = resources.use(await bundledCli(environmentOf(stack)));
-    for (const [name, text] of Object.entries(TASK_FILES)) await privateFile(cli.dir, name, text);
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
+    for (const [name, text] of Object.entries(TASK_FILES)) await writePrivateFile(cli.dir, name, text);
   });
   after(() => resources.disposeAsync());
 

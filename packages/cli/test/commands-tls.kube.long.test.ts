@@ -3,16 +3,16 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { createServer } from 'node:tls';
-import { route } from '@colonnade/bus';
+import { createRoute } from '@colonnade/bus';
 import { tlsStatus } from '@colonnade/contracts';
-import { makeCa } from '../../../services/tls-rotator/test/pki.ts';
+import { createTestCa } from '../../../services/tls-rotator/test/pki.ts';
 import {
   applyManifests,
-  type Cluster,
-  createCluster,
-  type Rotator,
-  restrictedKubeconfig,
+  type ClusterAdmin,
+  createClusterAdmin,
   startRotator,
+  type TestRotator,
+  writeRestrictedKubeconfig,
 } from '../../../services/tls-rotator/test/support.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
@@ -22,24 +22,24 @@ import { skipWithout } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { TLS_STEPS } from './steps/tls.ts';
-import { bundledCli, type Cli, privateFile, testSteps } from './support.ts';
+import { createBundledCli, type TestCli, testSteps, writePrivateFile } from './support.ts';
 
 const skip = (await skipWithoutKube()) || (await skipWithout('nats'));
 
 describe('commands that query tls-rotator', { skip }, () => {
   const resources = new AsyncDisposableStack();
-  let cluster: Cluster;
+  let cluster: ClusterAdmin;
   let kube: Kube;
   let bus: RealBus;
-  let cli: Cli;
-  let rotator: Rotator;
+  let cli: TestCli;
+  let rotator: TestRotator;
   before(async () => {
     const dir = resources.use(await tempDir('cli-tls'));
     bus = resources.use(await startRealBus());
     kube = resources.use(await startKube());
     await applyManifests(kube.call);
-    cluster = createCluster(kube.call);
-    const ca = makeCa(dir.path, 'ca');
+    cluster = createClusterAdmin(kube.call);
+    const ca = createTestCa(dir.path, 'ca');
     const notAfter = new Date(Date.now() + 10 * 86_400_000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
     const leaf = ca.issue('ingress', { names: ['DNS:shop.test'], notAfter });
     for (const name of ['ingress', 'shop', 'other', 'bare']) await cluster.namespace(name);
@@ -48,7 +48,7 @@ describe('commands that query tls-rotator', { skip }, () => {
     await cluster.secret('shop', texts);
     await cluster.secret('other', { 'tls.crt': 'old', 'tls.key': 'old' });
     rotator = resources.use(
-      await startRotator(await restrictedKubeconfig(kube, dir.path), {
+      await startRotator(await writeRestrictedKubeconfig(kube, dir.path), {
         NATS_URL: bus.nats.url,
         NATS_NKEY_SEED: bus.nkeySeedOf('tls-rotator'),
       }),
@@ -71,9 +71,13 @@ describe('commands that query tls-rotator', { skip }, () => {
       await waitFor(reason, async () => (await cluster.condition(name, 'Ready')) === reason, {
         limitMs: 60_000,
       });
-    cli = resources.use(await bundledCli());
+    cli = resources.use(await createBundledCli());
     cli.env.COLONNADE_NATS_URL = bus.nats.url;
-    cli.env.COLONNADE_NATS_NKEY_FILE = await privateFile(cli.dir, 'operator', bus.nkeySeedOf('operator'));
+    cli.env.COLONNADE_NATS_NKEY_FILE = await writePrivateFile(
+      cli.dir,
+      'operator',
+      bus.nkeySeedOf('operator'),
+    );
     await waitFor(
       'the rotator on the bus',
       async () => (await cli.pipe(['tls', 'status', 'common'])).code === 0,
@@ -143,7 +147,7 @@ describe('commands that query tls-rotator', { skip }, () => {
     const service = { name: 'tls-rotator', version: '0.1.0', description: 'stands in' } as const;
     resources.use(
       await (await bus.as('tls-rotator')).serve(service, [
-        route(older, async () => ({ leader: 'old', items: [] })),
+        createRoute(older, async () => ({ leader: 'old', items: [] })),
       ]),
     );
     const { code, stderr } = await cli.pipe(['tls', 'status']);

@@ -5,12 +5,12 @@ import http from 'node:http';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { valueToYaml } from '@colonnade/value';
-import { makeExactTexts } from '../../../test/support/exact-texts.ts';
-import { stackForTests, type TestStack } from '../../../test/support/stack.ts';
+import { generateByteExactFiles } from '../../../test/support/exact-texts.ts';
+import { startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { csvLine } from '../src/terminal/csv.ts';
+import { formatCsvLine } from '../src/terminal/csv.ts';
 import { runAsOnTerminal } from './in-process.ts';
-import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
+import { createBundledCli, getStackEnv, type TestCli, writePrivateFile } from './support.ts';
 
 const ESTATE = [
   { kind: 'collection', id: 'shop', name: '=Shops' },
@@ -25,7 +25,7 @@ const ESTATE = [
 describe("an operator's daily work", () => {
   const resources = new AsyncDisposableStack();
   let stack: TestStack;
-  let cli: Cli;
+  let cli: TestCli;
   /** @returns standard output, or standard error if the command is expected to fail */
   const run = async (line: string, code = 0, stdin = '') => {
     const result = await cli.pipe(line.split(' '), { stdin });
@@ -38,9 +38,9 @@ describe("an operator's daily work", () => {
     );
 
   before(async () => {
-    stack = resources.use(await stackForTests());
-    cli = resources.use(await bundledCli(environmentOf(stack)));
-    await privateFile(cli.dir, 'estate.json', JSON.stringify(ESTATE));
+    stack = resources.use(await startTestStack());
+    cli = resources.use(await createBundledCli(getStackEnv(stack)));
+    await writePrivateFile(cli.dir, 'estate.json', JSON.stringify(ESTATE));
     await run('import estate.json --yes');
   });
   after(() => resources.disposeAsync());
@@ -134,7 +134,7 @@ describe("an operator's daily work", () => {
 
   test('the CSV output of a list imports with no changes', async () => {
     for (const [kind, unchanged] of Object.entries({ pillar: 2, minion: 5, collection: 1 })) {
-      await privateFile(cli.dir, 'list.CSV', await run(`${kind} list --csv`));
+      await writePrivateFile(cli.dir, 'list.CSV', await run(`${kind} list --csv`));
       const { counts } = JSON.parse(await run('import list.CSV --dry-run --json'));
       assert.deepEqual(counts[`${kind}s`], { created: 0, updated: 0, unchanged });
     }
@@ -182,7 +182,7 @@ describe("an operator's daily work", () => {
   });
 
   test('an import asks about each likely secret', async () => {
-    await privateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nmap_key: size');
+    await writePrivateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nmap_key: size');
     const keystrokes = [
       { expect: 'cache_password may hold', send: 'yes\r' },
       { expect: 'map_key may hold', send: 'no\r' },
@@ -204,15 +204,15 @@ describe("an operator's daily work", () => {
   };
 
   test('an SSH key, a PEM chain and a CRLF file survive a file, a pipe and an import unchanged', async () => {
-    for (const [name, text] of Object.entries(await makeExactTexts())) {
+    for (const [name, text] of Object.entries(await generateByteExactFiles())) {
       const record = { kind: 'pillar', tgt_type: 'root', name, value: text, is_secret: true };
-      await privateFile(cli.dir, name, text);
-      await privateFile(cli.dir, 'one.json', JSON.stringify(record));
-      await privateFile(cli.dir, 'one.yaml', valueToYaml(record));
-      await privateFile(
+      await writePrivateFile(cli.dir, name, text);
+      await writePrivateFile(cli.dir, 'one.json', JSON.stringify(record));
+      await writePrivateFile(cli.dir, 'one.yaml', valueToYaml(record));
+      await writePrivateFile(
         cli.dir,
         'one.csv',
-        `target,name,value,secret\r\n${csvLine(['root', name, text, 'yes'])}\r\n`,
+        `target,name,value,secret\r\n${formatCsvLine(['root', name, text, 'yes'])}\r\n`,
       );
       for (const line of [
         `pillar create ${name} --root --secret --value-file ${name}`,
@@ -231,7 +231,7 @@ describe("an operator's daily work", () => {
     await run('pillar create token --root --secret', 0, 'kept');
     await run('pillar create ntp --root --value kept');
     for (const file of ['empty.yaml', 'empty.txt']) {
-      await privateFile(cli.dir, file, '');
+      await writePrivateFile(cli.dir, file, '');
       assert.match(await run(`pillar set ntp --root --value-file ${file}`, 7), /is empty/u);
     }
     for (const stdin of ['', '\n'])
@@ -261,7 +261,7 @@ describe("an operator's daily work", () => {
       await runForStderr(replace, 'password\n'),
       /^warning: the secret will change from a mapping to text\n.*: text, 8 characters; it was a mapping\n$/u,
     );
-    await privateFile(
+    await writePrivateFile(
       cli.dir,
       'db.yaml',
       // A hundred other warnings come earlier in the file.
@@ -280,7 +280,7 @@ describe("an operator's daily work", () => {
   });
 
   test('a terminal shows the full reason for a refused row', async () => {
-    await privateFile(cli.dir, 'bad.csv', 'target,name,value\ncollection:no-such-collection,a,1\n');
+    await writePrivateFile(cli.dir, 'bad.csv', 'target,name,value\ncollection:no-such-collection,a,1\n');
     const { output } = await cli.terminal(['import', 'bad.csv', '--dry-run'], { columns: 40 });
     assert.match(output, /refused: line 2\b[^…\n]{25,}$/mu);
     assert.doesNotMatch(output, /KIND/u);
@@ -294,7 +294,7 @@ describe("an operator's daily work", () => {
       pillar('open', 'value: abc # note'),
       'kind: nothing',
     ];
-    await privateFile(cli.dir, 'cut.yaml', records.join(''));
+    await writePrivateFile(cli.dir, 'cut.yaml', records.join(''));
     assert.match(
       await run('import cut.yaml --yes', 7),
       /^warning: line 5: a comment after \D*\npillars: 2 new.*\nnothing was imported, .*\n$/u,
@@ -369,16 +369,16 @@ describe("an operator's daily work", () => {
       { ...inCollection, name: 'colonnade_merge', value: { app: 'deep', cache: 'deep' } },
       ...['app', 'cache', 'site'].map((name) => ({ ...inCollection, name, value: { db: { port: 1 } } })),
     ];
-    await privateFile(cli.dir, 'ruled.json', JSON.stringify(records));
+    await writePrivateFile(cli.dir, 'ruled.json', JSON.stringify(records));
     await run('import ruled.json --yes');
     const losing = { ...inCollection, collection_id: 'early', name: 'site', value: 1 };
-    await privateFile(cli.dir, 'losing.json', JSON.stringify([losing]));
+    await writePrivateFile(cli.dir, 'losing.json', JSON.stringify([losing]));
     assert.match(
       (await cli.pipe('import losing.json --dry-run'.split(' '))).stderr,
       /warning: record 1: site in collection early has no effect on its 1 minion, because collection late wins/u,
     );
     await mkdir(path.join(cli.dir, 'ruled'));
-    await privateFile(cli.dir, 'ruled/estate.yaml', 'not_secret: [map_key, plain_ssh_key]\n');
+    await writePrivateFile(cli.dir, 'ruled/estate.yaml', 'not_secret: [map_key, plain_ssh_key]\n');
     await run('pull ruled');
     await appendFile(path.join(cli.dir, 'ruled/collections/early.yaml'), 'pillars:\n  site: 1\n');
     assert.match(
@@ -392,7 +392,7 @@ describe("an operator's daily work", () => {
       /warning: app in collection early has no effect on its 1 minion, because collection late wins/u,
     );
     assert.doesNotMatch(await createOnTerminal('cache --collection early --value {"size":2}'), /warning/u);
-    await privateFile(cli.dir, 'refers.yaml', 'db: !ref site');
+    await writePrivateFile(cli.dir, 'refers.yaml', 'db: !ref site');
     assert.match(
       await createOnTerminal('app --minion web-2 --value-file refers.yaml'),
       /the reference at app:db in \w+ \S+ replaces the whole mapping from collection late/u,
@@ -401,7 +401,7 @@ describe("an operator's daily work", () => {
 
   test('--like asks about secrets on a terminal, but only after an export with stops', async () => {
     const load = async (...records: object[]) => {
-      await privateFile(cli.dir, 'like.json', JSON.stringify(records));
+      await writePrivateFile(cli.dir, 'like.json', JSON.stringify(records));
       await run('import like.json --yes');
     };
     const addLike = (rest: string, typed = '') =>
@@ -435,8 +435,8 @@ describe("an operator's daily work", () => {
       { kind: 'pillar', tgt_type: 'collection', collection_id: 'strict', name: 'size', value: 'text' },
       ...ids.map((id) => ({ kind: 'minion', master: 'dry', id })),
     ];
-    await privateFile(cli.dir, 'dry.json', JSON.stringify(records));
-    await privateFile(cli.dir, 'size.json', '{"type": "integer"}');
+    await writePrivateFile(cli.dir, 'dry.json', JSON.stringify(records));
+    await writePrivateFile(cli.dir, 'size.json', '{"type": "integer"}');
     await run('import dry.json --yes');
     await run('review enable');
     await run('schema set size --base --schema size.json');

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { type Answers, runWithStub } from './stub-api.ts';
+import { runWithStub, type StubResponses } from './stub-api.ts';
 
 const report = {
   dry_run: true,
@@ -15,7 +15,7 @@ const report = {
   problems: [],
 };
 const counts = { minions: { created: 1, updated: 0, unchanged: 0 } };
-const DRY_RUN: Answers = {
+const DRY_RUN: StubResponses = {
   'POST /import?format=json&dry_run=true': { body: { ...report, counts } },
   'POST /import?format=yaml&dry_run=true': { body: { ...report, counts } },
   'GET /masters?limit=2': { body: { items: [] } },
@@ -135,7 +135,7 @@ test('refuses a file without records, and explains what to do with other kinds o
     'notes.yaml': '# later\n---\n',
     'own.yaml': 'app_port: 8080',
   });
-  const run = (file: string, responses: Answers) =>
+  const run = (file: string, responses: StubResponses) =>
     runWithStub(['import', path.join(folder, file), '--dry-run'], responses);
   for (const file of ['empty.yaml', 'notes.yaml']) {
     const { thrown, changes } = await run(file, DRY_RUN);

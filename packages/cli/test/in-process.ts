@@ -2,8 +2,8 @@
 import process from 'node:process';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { Ended, RunOptions, TerminalEnded } from '../../../test/support/terminal.ts';
-import { run } from '../src/run.ts';
+import type { CommandContext, PipedResult, TerminalResult } from '../../../test/support/terminal.ts';
+import { runCli } from '../src/run.ts';
 
 /**
  * The running command. It takes over the process's streams, working directory and environment, so the next one must
@@ -11,15 +11,15 @@ import { run } from '../src/run.ts';
  */
 let running: Promise<unknown> = Promise.resolve();
 
-export type Terminal = { typed?: string; columns?: number };
+export type TerminalOptions = { typed?: string; columns?: number };
 
 type Streams = { stdin: Readable; stdout: PassThrough; stderr: PassThrough };
 
 /** Runs a command line in this process, as if its three streams were pipes. */
 export async function runInProcess(
   args: readonly string[],
-  { stdin = '', ...options }: RunOptions & { stdin?: string },
-): Promise<Ended> {
+  { stdin = '', ...options }: CommandContext & { stdin?: string },
+): Promise<PipedResult> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const input = Readable.from([Buffer.from(stdin)], { objectMode: false });
   const [code, out, err] = await Promise.all([
@@ -36,8 +36,8 @@ export async function runInProcess(
  */
 export async function runAsOnTerminal(
   args: readonly string[],
-  { typed, columns = 200, ...options }: RunOptions & Terminal,
-): Promise<TerminalEnded> {
+  { typed, columns = 200, ...options }: CommandContext & TerminalOptions,
+): Promise<TerminalResult> {
   const screen = Object.assign(new PassThrough(), { isTTY: true, columns });
   const keyboard = Object.assign(Readable.from(typed === undefined ? [] : [Buffer.from(typed)]), {
     isTTY: true,
@@ -49,7 +49,7 @@ export async function runAsOnTerminal(
   return { code, output, missed: 0 };
 }
 
-function enqueueRun(args: readonly string[], options: RunOptions, streams: Streams): Promise<number> {
+function enqueueRun(args: readonly string[], options: CommandContext, streams: Streams): Promise<number> {
   const result = running.then(() => runExclusively(args, options, streams));
   running = result.catch(() => undefined);
   return result;
@@ -57,7 +57,7 @@ function enqueueRun(args: readonly string[], options: RunOptions, streams: Strea
 
 async function runExclusively(
   args: readonly string[],
-  { env, cwd }: RunOptions,
+  { env, cwd }: CommandContext,
   streams: Streams,
 ): Promise<number> {
   using overrides = new DisposableStack();
@@ -70,7 +70,7 @@ async function runExclusively(
   overrides.use(replaceEnvironment(env));
   overrides.use(changeFolder(cwd));
   overrides.use(dropNewSignalListeners());
-  return await run(args, process.env, '0.0.0');
+  return await runCli(args, process.env, '0.0.0');
 }
 
 /** Replaces one of the process's standard streams until disposed. */

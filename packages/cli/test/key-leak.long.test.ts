@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { stackForTests } from '../../../test/support/stack.ts';
-import { bundledCli, environmentOf } from './support.ts';
+import { startTestStack } from '../../../test/support/stack.ts';
+import { createBundledCli, getStackEnv } from './support.ts';
 
 test('the procedure for a leaked key works when it is pasted without a pause', async () => {
-  await using world = await stackForTests({ env: { KMS_KEY_PREPUBLISH_S: '5', REWRAP_RUN_MS: '0' } });
-  await using cli = await bundledCli(environmentOf(world));
+  await using world = await startTestStack({ env: { KMS_KEY_PREPUBLISH_S: '5', REWRAP_RUN_MS: '0' } });
+  await using cli = await createBundledCli(getStackEnv(world));
   const run = async (line: string) => {
     const { code, stdout, stderr } = await cli.pipe([...line.split(' '), '--json']);
     assert.equal(code, 0, `${line}: ${stderr}`);

@@ -6,14 +6,14 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { type Answers, runWithStub } from './stub-api.ts';
+import { runWithStub, type StubResponses } from './stub-api.ts';
 
 const skip = skipWithoutPrograms('git');
 
 const MINION = '/masters/salt/minions/web-1';
 const minion = { master: 'salt', id: 'web-1', collections: ['linux', 'shop'] };
 const etag = '"x.y.1"';
-const RESPONSES: Answers = {
+const RESPONSES: StubResponses = {
   [`GET ${MINION}`]: { etag, body: minion },
   [`PUT ${MINION}`]: { body: minion },
   'GET /masters/salt': { etag, body: { id: 'salt', envs: ['prod', 'qa'], on_unknown_minion: 'refuse' } },
@@ -144,7 +144,7 @@ test('minion add --like copies memberships in their order, and says what it cann
     'POST /pillars/search': { body: { items: [{ name: 'listen' }], next_cursor: null } },
     [`PUT ${NEW_MINION}`]: { body: {} },
   };
-  const run = async (flags: string, overrides: Answers = {}) => {
+  const run = async (flags: string, overrides: StubResponses = {}) => {
     const result = await runWithStub(`minion add salt web-2 ${flags}`.split(' '), {
       ...responses,
       ...overrides,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { type Answers, runWithStub } from './stub-api.ts';
+import { runWithStub, type StubResponses } from './stub-api.ts';
 
 const LONG_AGO = '2020-01-01T00:00:00.000Z';
 const buildGoneMinion = (id: string) => ({
@@ -12,7 +12,7 @@ const buildGoneMinion = (id: string) => ({
   key_gone_since: LONG_AGO,
 });
 
-function cleanUp(responses: Answers) {
+function cleanUp(responses: StubResponses) {
   const page = { items: [buildGoneMinion('a'), buildGoneMinion('b')], next_cursor: null };
   return runWithStub('minion delete --unseen 1m --gone --yes --json'.split(' '), {
     [`GET /minions?unseen_s=60&gone_s=60&limit=${LIMITS.pageRows}`]: { body: page },

@@ -3,10 +3,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { runAsOnTerminal } from './in-process.ts';
-import { type Cli, privateFile } from './support.ts';
+import { type TestCli, writePrivateFile } from './support.ts';
 
 /** Tests of secret fields, references and generated values. They need the collection `shop` with the minion `web-1`. */
-export function testOutlines(cli: () => Cli): void {
+export function testOutlines(cli: () => TestCli): void {
   /**
    * Runs a command on a pillar in `shop`.
    * @returns standard output followed by standard error
@@ -89,7 +89,7 @@ export function testOutlines(cli: () => Cli): void {
   });
 
   test('prompts for a new secret field', async () => {
-    await privateFile(cli().dir, 'asked.yaml', 'pin: !secret\n');
+    await writePrivateFile(cli().dir, 'asked.yaml', 'pin: !secret\n');
     const args = 'pillar create asked --collection shop --value-file asked.yaml'.split(' ');
     const keystrokes = ['Secret for pin: ', 'again: '].map((expect) => ({ expect, send: 'hunter2\r' }));
     const { code, output } = await cli().terminal(args, { types: keystrokes });
@@ -180,7 +180,11 @@ export function testOutlines(cli: () => Cli): void {
   });
 
   test('explain shows a row for each field, including in a preview', async () => {
-    await privateFile(cli().dir, 'web-1.yaml', 'app: {host: !ref "db:host", password: !secret one, 80: "1"}');
+    await writePrivateFile(
+      cli().dir,
+      'web-1.yaml',
+      'app: {host: !ref "db:host", password: !secret one, 80: "1"}',
+    );
     await run('pillar create db --hidden --value {"host":"db-1.example"}');
     assert.doesNotMatch(
       await run('import --minion-yaml web-1.yaml --master salt --yes'),
@@ -191,7 +195,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.match(explanation, /app:password +\*{7} +minion web-1\n.*app:80 +"1" /u);
     assert.match(explanation, /^db:host .*\(hidden/mu);
     const change = '- {op: set, tgt_type: root, name: next, value: {a: !ref "db:port", b: !secret two}}';
-    await privateFile(cli().dir, 'next.yaml', change);
+    await writePrivateFile(cli().dir, 'next.yaml', change);
     assert.match(
       await run('explain web-1 --with next.yaml --name next'),
       /next:a +\(broken\) +base.*db:port/u,
@@ -200,7 +204,7 @@ export function testOutlines(cli: () => Cli): void {
 
   test('text with a tag is refused if it would leave a secret readable', async () => {
     const text = 'p: !secret abc\nport: 1\n';
-    await privateFile(cli().dir, 'state.sls', text);
+    await writePrivateFile(cli().dir, 'state.sls', text);
     await assertRefused('pillar create state --value-file state.sls', 7, /readable.*--as yaml.*--as text/u);
     await run('pillar create state --value-file state.sls --as text');
     await assertRefused('pillar set state', 7, /standard input is read as text/u, text);
@@ -248,7 +252,7 @@ export function testOutlines(cli: () => Cli): void {
 
   test('a file of records may have tags', async () => {
     const record = 'kind: pillar\ntgt_type: collection\ncollection_id: shop\nname: filed\n';
-    await privateFile(cli().dir, 'filed.yaml', `${record}outline: {80: !secret one}\n`);
+    await writePrivateFile(cli().dir, 'filed.yaml', `${record}outline: {80: !secret one}\n`);
     assert.match(
       await run('import filed.yaml --dry-run --effects'),
       /^PATH +BEFORE +AFTER +COUNT +MINIONS\nfiled +\{80: "\*{7}"\} \(secret gained\) +\d+ /mu,
@@ -261,7 +265,7 @@ export function testOutlines(cli: () => Cli): void {
     await create('linked', '{a: !text b}');
     const { stdout } = await cli().pipe('pillar list --name linked --csv'.split(' '));
     assert.match(stdout, /,linked,outline,\*{7},/u);
-    await privateFile(cli().dir, 'linked.csv', stdout);
+    await writePrivateFile(cli().dir, 'linked.csv', stdout);
     await assertRefused(
       'import linked.csv --dry-run',
       2,

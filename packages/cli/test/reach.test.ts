@@ -6,10 +6,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { cliProgram } from '../../../test/support/bundles.ts';
-import { freePort } from '../../../test/support/free-port.ts';
+import { getCliPath } from '../../../test/support/bundles.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { apiSettings, saveProfile } from '../src/host/profiles.ts';
+import { resolveApiSettings, saveProfile } from '../src/host/profiles.ts';
 
 const tunnels: string[] = [];
 /** Responds to requests like pillar-api, but refuses to act as a proxy. */
@@ -22,11 +22,11 @@ const server = createServer((_request, response) =>
 await once(server.listen(0, '127.0.0.1'), 'listening');
 after(() => server.close());
 const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-const unreachableUrl = `http://127.0.0.1:${await freePort()}`;
+const unreachableUrl = `http://127.0.0.1:${await findFreePort()}`;
 
 const runForStderr = (env: NodeJS.ProcessEnv) =>
   new Promise<string>((resolve) => {
-    const args = [cliProgram(), 'master', 'list', '--json'];
+    const args = [getCliPath(), 'master', 'list', '--json'];
     execFile(process.execPath, args, { env: { COLONNADE_TOKEN: 'x', ...env } }, (_error, _out, errors) =>
       resolve(errors),
     );
@@ -58,7 +58,7 @@ test('login tries the other addresses, and saves the first one', async () => {
     COLONNADE_URL: unreachableUrl,
     COLONNADE_URLS: `${unreachableUrl},${url}`,
   };
-  const login = promisify(execFile)(process.execPath, [cliProgram(), 'login', '--json'], { env });
+  const login = promisify(execFile)(process.execPath, [getCliPath(), 'login', '--json'], { env });
   login.child.stdin?.end('x');
   assert.equal(JSON.parse((await login).stdout).url, unreachableUrl);
 });
@@ -68,10 +68,10 @@ test("a profile's sign-in is sent to its installation's other addresses, unless 
   const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_TOKEN: '', COLONNADE_URLS: `${unreachableUrl},${url}` };
   await saveProfile(env, 'default', { url: unreachableUrl, token: 'x' });
   assert.equal(await runForStderr(env), '');
-  assert.equal(apiSettings(env, { profile: undefined, url: unreachableUrl }).otherUrls, undefined);
+  assert.equal(resolveApiSettings(env, { profile: undefined, url: unreachableUrl }).otherUrls, undefined);
   const otherInstallationEnv = { ...env, COLONNADE_URLS: url };
   assert.equal(
-    apiSettings(otherInstallationEnv, { profile: undefined, url: undefined }).otherUrls,
+    resolveApiSettings(otherInstallationEnv, { profile: undefined, url: undefined }).otherUrls,
     undefined,
   );
 });

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { toPlain, valueFromSaltYaml } from '@colonnade/value';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { bundledCli } from './support.ts';
+import { createBundledCli } from './support.ts';
 
 const skip = skipWithoutPrograms('ssh-keygen');
 
@@ -21,7 +21,7 @@ const ESTATE: Files = {
 };
 
 async function setUpEstate(t: TestContext, files: Files = {}) {
-  const cli = await bundledCli();
+  const cli = await createBundledCli();
   t.after(() => cli[Symbol.asyncDispose]());
   const resolvePath = (file: string) => path.join(cli.dir, file);
   const save = (extraFiles: Files) => {

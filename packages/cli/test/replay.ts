@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
 type RecordedResponse = { status: number; headers: http.IncomingHttpHeaders; body: string };
-export type Replay = AsyncDisposable & {
+export type ReplayProxy = AsyncDisposable & {
   url: string;
   forget(): void;
   /** Leaves these top-level fields out of the responses from now on. */
@@ -19,7 +19,7 @@ function withoutField(json: string, field: string): string {
  * Starts a proxy that forwards each request once and then repeats the response, so that several runs of one command
  * get the same IDs, times and tokens.
  */
-export async function startReplay(target: string): Promise<Replay> {
+export async function startReplayProxy(target: string): Promise<ReplayProxy> {
   const recorded = new Map<string, RecordedResponse>();
   let omitted: readonly string[] = [];
   async function forward(request: http.IncomingMessage): Promise<RecordedResponse> {

@@ -7,15 +7,15 @@ import { pathToFileURL } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { loadSample } from '@colonnade/embedded';
 import { areGenerationsIdle } from '../../../test/e2e/generations-idle.ts';
-import { stackForTests } from '../../../test/support/stack.ts';
+import { startTestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import type { RunOptions } from '../../../test/support/terminal.ts';
+import type { CommandContext } from '../../../test/support/terminal.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { installRelease, LAST_RELEASE } from '../../../test/upgrade/release.ts';
 import { runAsOnTerminal, runInProcess } from './in-process.ts';
-import { type Replay, startReplay } from './replay.ts';
+import { type ReplayProxy, startReplayProxy } from './replay.ts';
 import { SCREENS } from './screens.ts';
-import { environmentOf, privateFile } from './support.ts';
+import { getStackEnv, writePrivateFile } from './support.ts';
 
 const FILES = {
   'schema.json': '{"type":"object","properties":{"version":{"type":"string"},"pin":{"type":"string"}}}',
@@ -32,27 +32,27 @@ const UNWANTED = /^(?:clock|etag|\w+_(?:ids?|at)) |urn:colonnade|\d{4}-\d\d[\dT:
 describe('a terminal gets prose, and a pipe gets the same bytes as from the last release', () => {
   const resources = new AsyncDisposableStack();
   const captured: Record<string, string> = {};
-  let replay: Replay;
-  let options: RunOptions;
+  let replay: ReplayProxy;
+  let options: CommandContext;
   let runReleased: typeof runInProcess;
 
   before(async () => {
     const released = path.join(await installRelease(LAST_RELEASE), 'packages/cli/test/in-process.ts');
     runReleased = (await import(pathToFileURL(released).href)).runInProcess;
     const world = resources.use(
-      await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' }, exchangePort: 0 }),
+      await startTestStack({ env: { GENERATION_DEBOUNCE_MS: '50' }, exchangePort: 0 }),
     );
     await loadSample(world.api, world.stack.redis, `${world.stack.dir}/secrets/masters`);
     await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
-    replay = resources.use(await startReplay(world.stack.api.url));
+    replay = resources.use(await startReplayProxy(world.stack.api.url));
     const cwd = resources.use(await tempDir('screens')).path;
-    for (const [name, text] of Object.entries(FILES)) await privateFile(cwd, name, text);
-    options = { cwd, env: { ...environmentOf(world), HOME: cwd, COLONNADE_URL: replay.url } };
+    for (const [name, text] of Object.entries(FILES)) await writePrivateFile(cwd, name, text);
+    options = { cwd, env: { ...getStackEnv(world), HOME: cwd, COLONNADE_URL: replay.url } };
   });
   after(() => resources.disposeAsync());
 
   /** Removes the credentials of the previous run, because `--save` never overwrites them. */
-  async function prepare(args: readonly string[]): Promise<RunOptions> {
+  async function prepare(args: readonly string[]): Promise<CommandContext> {
     if (args.includes('--save')) await rm(path.join(options.cwd, 'new'), { recursive: true, force: true });
     return options;
   }

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { runInPipe } from '../../../test/support/terminal.ts';
-import type { Cli } from './support.ts';
+import type { TestCli } from './support.ts';
 
 /** Runs a script in the CLI's home directory, checks its exit code (default: 0), and returns both output streams. */
 export type Shell = (script: string, code?: number) => Promise<string>;
 
 /** Puts `colonnade` on the PATH and configures a git author. */
-export async function openShell({ dir, env }: Cli): Promise<Shell> {
+export async function openShell({ dir, env }: TestCli): Promise<Shell> {
   const launcher = `#!/bin/sh\nexec '${process.execPath}' '${path.join(dir, 'colonnade.cjs')}' "$@"\n`;
   await writeFile(path.join(dir, 'colonnade'), launcher, { mode: 0o755 });
   await writeFile(path.join(dir, '.gitconfig'), '[user]\nname = test\nemail = test@example.invalid\n');

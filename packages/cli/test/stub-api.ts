@@ -3,19 +3,19 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { text as readText } from 'node:stream/consumers';
-import { canonicalText, parseValue } from '@colonnade/value';
+import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { loadCommands } from '../src/index.ts';
 import { runCommand } from '../src/run-command.ts';
 import { createSession } from '../src/session.ts';
-import { parse } from '../src/terminal/command-line.ts';
+import { parseCommandLine } from '../src/terminal/command-line.ts';
 import type { Output } from '../src/terminal/output.ts';
 import { createTable } from '../src/terminal/table.ts';
 
 const COMMANDS = await loadCommands();
 
 /** Stub responses, keyed by method and path, such as `GET /masters`. */
-export type Answers = Readonly<Record<string, { status?: number; etag?: string; body: unknown }>>;
-export type Ran = {
+export type StubResponses = Readonly<Record<string, { status?: number; etag?: string; body: unknown }>>;
+export type StubRunResult = {
   thrown: unknown;
   code: number | undefined;
   /** Standard output. */
@@ -26,7 +26,7 @@ export type Ran = {
   changes: string[];
 };
 
-const NOT_FOUND_RESPONSE: Answers[string] = {
+const NOT_FOUND_RESPONSE: StubResponses[string] = {
   status: 404,
   body: { code: 'not_found', detail: 'there is none', status: 404 },
 };
@@ -36,14 +36,20 @@ const NOT_FOUND_RESPONSE: Answers[string] = {
  * reported as not found.
  * @param typed the user's input on a terminal; without it, there is no terminal
  */
-export async function runWithStub(args: readonly string[], responses: Answers, typed?: string): Promise<Ran> {
-  const result: Ran = { thrown: undefined, code: undefined, text: '', notes: '', changes: [] };
+export async function runWithStub(
+  args: readonly string[],
+  responses: StubResponses,
+  typed?: string,
+): Promise<StubRunResult> {
+  const result: StubRunResult = { thrown: undefined, code: undefined, text: '', notes: '', changes: [] };
   const server = http.createServer(async (request, response) => {
     const name = `${request.method} ${request.url}`;
     const requestBody = await readText(request);
     const isJson = request.headers['content-type'] === 'application/json';
     const bodySuffix =
-      requestBody === '' ? '' : ` ${isJson ? canonicalText(parseValue(requestBody)) : requestBody.trimEnd()}`;
+      requestBody === ''
+        ? ''
+        : ` ${isJson ? stringifyCanonical(parseValue(requestBody)) : requestBody.trimEnd()}`;
     if (request.method !== 'GET') result.changes.push(`${name}${bodySuffix}`);
     const { status = 200, etag, body } = responses[name] ?? NOT_FOUND_RESPONSE;
     response.writeHead(status, {
@@ -60,7 +66,7 @@ export async function runWithStub(args: readonly string[], responses: Answers, t
   };
   using _terminal = fakeTerminal(typed);
   try {
-    const parsed = await parse(COMMANDS, '0', args);
+    const parsed = await parseCommandLine(COMMANDS, '0', args);
     if (parsed === undefined) throw new Error('only help was asked for');
     const session = {
       ...createSession(env, new AbortController().signal, parsed.globals),
@@ -77,7 +83,7 @@ export async function runWithStub(args: readonly string[], responses: Answers, t
   return result;
 }
 
-function createCapturingOutput(result: Ran): Output {
+function createCapturingOutput(result: StubRunResult): Output {
   const write = async (text: string | Uint8Array) => {
     result.text += String(text);
   };
@@ -85,7 +91,7 @@ function createCapturingOutput(result: Ran): Output {
     isTerminal: false,
     write,
     line: (text) => write(`${text}\n`),
-    json: (value) => write(`${canonicalText(value)}\n`),
+    json: (value) => write(`${stringifyCanonical(value)}\n`),
     fields: (rows) => write(rows.map(([name, text]) => `${name}  ${text}\n`).join('')),
     table(columns) {
       const table = createTable(columns, { width: undefined, bold: (text) => text });

@@ -7,21 +7,26 @@ import { parseValue, toPlain } from '@colonnade/value';
 import { writeCli } from '../../../test/support/bundles.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { type Ended, runInPipe, runInTerminal, type TerminalEnded } from '../../../test/support/terminal.ts';
+import {
+  type PipedResult,
+  runInPipe,
+  runInTerminal,
+  type TerminalResult,
+} from '../../../test/support/terminal.ts';
 import { runAsOnTerminal, runInProcess } from './in-process.ts';
 
 /** How a step is run. In `pipe` mode, writes run with JSON output, and reads run with both text and JSON. */
-export type Mode = 'pipe' | 'terminal';
+export type StepMode = 'pipe' | 'terminal';
 /** A test file with `.terminal.` in its name runs its steps on a terminal. */
-export const MODES: readonly Mode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
+export const MODES: readonly StepMode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
 
 /** On a terminal, a step that only repeats a read from pipe mode is left to the soak run. */
-const shouldRunStep = ({ reads, types, looks, keep, after }: Step): boolean =>
+const shouldRunStep = ({ reads, types, looks, keep, after }: CliStep): boolean =>
   !process.argv[1]?.includes('.terminal.long.') || !reads || (types ?? looks ?? keep ?? after) !== undefined;
 
 /** The state available to a step: names unique to its mode, and values kept by earlier steps. */
 export type StepContext = {
-  mode: Mode;
+  mode: StepMode;
   /** Returns a name that the other mode does not use. */
   own(name: string): string;
   /** The folder for this mode's files. */
@@ -29,7 +34,7 @@ export type StepContext = {
   kept: Record<string, string>;
 };
 
-export type Step = {
+export type CliStep = {
   /** The command's name, as listed in the command table. */
   command: string;
   args: (context: StepContext) => readonly string[];
@@ -59,9 +64,9 @@ export type Step = {
 type RunWithPipes = (
   args: readonly string[],
   options?: { stdin?: string; env?: Record<string, string> },
-) => Promise<Ended>;
+) => Promise<PipedResult>;
 
-export type Cli = AsyncDisposable & {
+export type TestCli = AsyncDisposable & {
   dir: string;
   env: NodeJS.ProcessEnv;
   /** Runs with pipes, inside the test process. */
@@ -71,12 +76,12 @@ export type Cli = AsyncDisposable & {
   /** Runs on a terminal, in a separate process. */
   terminal(
     args: readonly string[],
-    options?: { types?: Step['types']; env?: Record<string, string>; columns?: number },
-  ): Promise<TerminalEnded>;
+    options?: { types?: CliStep['types']; env?: Record<string, string>; columns?: number },
+  ): Promise<TerminalResult>;
 };
 
 /** Sets up the CLI as it is shipped, in a single file, with its own home directory. */
-export async function bundledCli(env: Record<string, string> = {}): Promise<Cli> {
+export async function createBundledCli(env: Record<string, string> = {}): Promise<TestCli> {
   const dir = await tempDir('cli');
   const bundle = path.join(dir.path, 'colonnade.cjs');
   await writeCli(bundle);
@@ -109,7 +114,7 @@ export async function bundledCli(env: Record<string, string> = {}): Promise<Cli>
 }
 
 /** Returns the environment variables for a stack's address, token and bus. */
-export function environmentOf({ stack }: TestStack): Record<string, string> {
+export function getStackEnv({ stack }: TestStack): Record<string, string> {
   return {
     COLONNADE_URL: stack.api.url,
     COLONNADE_TOKEN_FILE: path.join(stack.dir, 'secrets', 'admin-token'),
@@ -120,8 +125,8 @@ export function environmentOf({ stack }: TestStack): Record<string, string> {
 }
 
 async function createStepContext(
-  cli: Cli,
-  mode: Mode,
+  cli: TestCli,
+  mode: StepMode,
   captured: Record<string, string> = {},
 ): Promise<StepContext> {
   const dir = path.join(cli.dir, mode);
@@ -134,9 +139,12 @@ async function createStepContext(
  * @param options the initial values for each mode, and the reasons for skipping steps
  */
 export function testSteps(
-  cli: () => Cli,
-  steps: readonly Step[],
-  options: { kept?: (mode: Mode) => Record<string, string>; skip?: (step: Step) => string | false } = {},
+  cli: () => TestCli,
+  steps: readonly CliStep[],
+  options: {
+    kept?: (mode: StepMode) => Record<string, string>;
+    skip?: (step: CliStep) => string | false;
+  } = {},
 ): void {
   for (const mode of MODES) {
     describe(`in a ${mode}`, () => {
@@ -152,7 +160,7 @@ export function testSteps(
 }
 
 /** Runs a step in its mode, and checks the guarantees that every command makes. */
-async function runStep(cli: Cli, step: Step, context: StepContext): Promise<void> {
+async function runStep(cli: TestCli, step: CliStep, context: StepContext): Promise<void> {
   const args = [...step.command.split(' '), ...step.args(context)];
   const env = step.env?.(context) ?? {};
   const code = step.code ?? 0;
@@ -198,12 +206,12 @@ async function runStep(cli: Cli, step: Step, context: StepContext): Promise<void
   await step.after?.(context);
 }
 
-export async function privateFile(dir: string, name: string, content: string): Promise<string> {
+export async function writePrivateFile(dir: string, name: string, content: string): Promise<string> {
   const file = path.join(dir, name);
   await writeFile(file, content, { mode: 0o600 });
   return file;
 }
 
-function captureFields(step: Step, context: StepContext, read: (field: string) => unknown): void {
+function captureFields(step: CliStep, context: StepContext, read: (field: string) => unknown): void {
   for (const [name, field] of Object.entries(step.keep ?? {})) context.kept[name] = String(read(field));
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { DEPLOY } from '../src/host/deploy.ts';
+import { DEPLOY_COMMANDS } from '../src/host/deploy.ts';
 import { loadCommands } from '../src/index.ts';
-import { GLOBAL_OPTIONS, parse } from '../src/terminal/command-line.ts';
-import { candidates } from '../src/terminal/completion.ts';
+import { GLOBAL_OPTIONS, parseCommandLine } from '../src/terminal/command-line.ts';
+import { findLocalCompletions } from '../src/terminal/completion.ts';
 import { splitWords } from './shell.ts';
 import { AUDIT_KUBE_STEPS } from './steps/audit-kube.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
@@ -39,7 +39,7 @@ describe('the command table', () => {
       ].map(({ command }) => command),
     );
     // These commands need hosts, so test/deploy covers them.
-    for (const { path } of DEPLOY) exercisedCommands.add(path.join(' '));
+    for (const { path } of DEPLOY_COMMANDS) exercisedCommands.add(path.join(' '));
     // These commands need the package, so test/newcomer covers them.
     exercisedCommands.add('start').add('master module');
     // These commands need git, so test/review covers them.
@@ -72,7 +72,7 @@ describe('the command table', () => {
       assert.ok(command.examples.length > 0);
       for (const [line] of command.examples) {
         const commandLine = line.replace(/^(?:.*?[ (])?colonnade /u, '').replace(/ [|<>)].*$|\)$/u, '');
-        const parsed = await parse(COMMANDS, '0', splitWords(commandLine));
+        const parsed = await parseCommandLine(COMMANDS, '0', splitWords(commandLine));
         assert.deepEqual(parsed?.command.path, command.path, line);
       }
     });
@@ -86,7 +86,7 @@ describe('the command table', () => {
       const requiredOptions = Object.entries(options).flatMap(([name, spec]) =>
         spec.required ? [`--${name}`, spec.choices?.[0] ?? 'x'] : [],
       );
-      await assert.rejects(parse(COMMANDS, '0', [...argv, ...requiredOptions]), {
+      await assert.rejects(parseCommandLine(COMMANDS, '0', [...argv, ...requiredOptions]), {
         code: 'misconfigured',
         message: /^1 argument too many: /u,
       });
@@ -100,7 +100,7 @@ describe('the command table', () => {
       ['collection create shop "Web shops"', '--name "Web shops"'],
       ['pillar create password hunter2 --secret --root', '--value'],
     ] as const) {
-      await assert.rejects(parse(COMMANDS, '0', splitWords(line)), ({ message }: Error) =>
+      await assert.rejects(parseCommandLine(COMMANDS, '0', splitWords(line)), ({ message }: Error) =>
         message.endsWith(`; did you mean ${hint}?`),
       );
     }
@@ -128,7 +128,7 @@ describe('the command table', () => {
 
   test('completion offers commands, options and choices, and nothing where a file is expected', () => {
     const complete = (...typedWords: string[]) =>
-      candidates(COMMANDS, typedWords, {}).map(({ word }) => word);
+      findLocalCompletions(COMMANDS, typedWords, {}).map(({ word }) => word);
     assert.ok(complete('').includes('pillar'));
     assert.deepEqual(complete('pil'), ['pillar']);
     assert.ok(complete('pillar', '').includes('reveal'));

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secondsIfGiven, timeOf } from '../src/terminal/option-values.ts';
-import { type Answers, runWithStub } from './stub-api.ts';
+import { parseOptionalSeconds, parseTimeOption } from '../src/terminal/option-values.ts';
+import { runWithStub, type StubResponses } from './stub-api.ts';
 
-const RESPONSES: Answers = {
+const RESPONSES: StubResponses = {
   'POST /pillars': { body: {} },
   'POST /tokens': { body: {} },
   'POST /masters/salt/tokens': { body: {} },
@@ -103,12 +103,12 @@ test('lists the targets of a pillar that was named without one', async () => {
 });
 
 test('a time is a span, a date or RFC 3339, and nothing is guessed', () => {
-  const parseSince = (text: string) => timeOf('since', text, Date.parse('2026-12-24T08:00:00Z'));
+  const parseSince = (text: string) => parseTimeOption('since', text, Date.parse('2026-12-24T08:00:00Z'));
   for (const text of ['8h', '2026-12-24', '2026-12-24T01:00:00+01:00', 'Thu Dec 24 00:00:00 UTC 2026'])
     assert.equal(parseSince(text), '2026-12-24T00:00:00.000Z', text);
   for (const text of ['8', '01/02/2026', '1.2.2026', '2026-02-30', 'week 1'])
     assert.throws(() => parseSince(text), /is not a time/u, text);
-  const seconds = Number(secondsIfGiven('expires-in', '2999-01-01'));
+  const seconds = Number(parseOptionalSeconds('expires-in', '2999-01-01'));
   assert.ok(Math.abs(Date.now() + seconds * 1000 - Date.parse('2999-01-01')) < 60_000);
-  assert.throws(() => secondsIfGiven('expires-in', '2020-01-01'), /in the past/u);
+  assert.throws(() => parseOptionalSeconds('expires-in', '2020-01-01'), /in the past/u);
 });

@@ -3,9 +3,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { type Answers, runWithStub } from './stub-api.ts';
+import { runWithStub, type StubResponses } from './stub-api.ts';
 
-const RESPONSES: Answers = {
+const RESPONSES: StubResponses = {
   'POST /pillars': { body: {} },
   'GET /pillars/0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11': {
     etag: '"x.y.1"',

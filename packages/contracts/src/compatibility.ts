@@ -6,7 +6,7 @@ export function parseCompatibility(text: string | undefined): Compatibility {
   return text === '0.4' ? text : undefined;
 }
 
-export function warnOfCompatibility(text: string | undefined, warn: (message: string) => void): void {
+export function warnIfInvalidCompatibility(text: string | undefined, warn: (message: string) => void): void {
   if (text && parseCompatibility(text) === undefined)
     warn('COMPATIBILITY is ignored; to keep the behavior of Colonnade 0.4.0, set it to exactly 0.4');
 }

@@ -55,7 +55,7 @@ export type ErrorDetails<R extends ErrorReason> = {
 };
 
 /** A reason together with the details that belong to it. */
-export type Reasoned = {
+export type ReasonWithDetails = {
   [R in ErrorReason]: keyof ErrorDetails<R> extends never
     ? { reason: R; details?: undefined }
     : { reason: R; details: ErrorDetails<R> };
@@ -69,11 +69,14 @@ export const zErrorDetails = z
   .partial();
 
 /** Reads the reason of an error from another process. Unknown reasons and malformed details count as no reason. */
-export function readReason(wireError: { reason?: unknown; details?: unknown }): Reasoned | undefined {
+export function parseErrorReason(wireError: {
+  reason?: unknown;
+  details?: unknown;
+}): ReasonWithDetails | undefined {
   const { reason } = wireError;
   if (typeof reason !== 'string' || !Object.hasOwn(ERROR_REASONS, reason)) return undefined;
   const fields = ERROR_REASONS[reason as ErrorReason];
-  if (Object.keys(fields).length === 0) return { reason } as Reasoned;
+  if (Object.keys(fields).length === 0) return { reason } as ReasonWithDetails;
   const { data } = z.object(fields).safeParse(wireError.details);
-  return data && ({ reason, details: data } as unknown as Reasoned);
+  return data && ({ reason, details: data } as unknown as ReasonWithDetails);
 }

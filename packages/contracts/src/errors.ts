@@ -1,4 +1,4 @@
-import type { ErrorDetails, ErrorReason, Reasoned } from './error-reasons.ts';
+import type { ErrorDetails, ErrorReason, ReasonWithDetails } from './error-reasons.ts';
 
 /**
  * The error codes shared by all of Colonnade. They are stable, so clients can switch on them. A code travels in the
@@ -93,7 +93,7 @@ export type ErrorOptions = {
   field?: string;
   /** External text to show the caller, such as a hook's output. It could contain anything, so it is never recorded. */
   said?: string | undefined;
-} & (Reasoned | { reason?: undefined; details?: undefined });
+} & (ReasonWithDetails | { reason?: undefined; details?: undefined });
 
 /** Colonnade's only error class. Its message is safe to show, because it never contains a secret or a stored value. */
 export class ColonnadeError extends Error {
@@ -103,7 +103,7 @@ export class ColonnadeError extends Error {
   readonly said: string | undefined;
   /** Refines the code. An error that rewords its `cause` inherits the cause's reason and details. */
   readonly reason: ErrorReason | undefined;
-  readonly details: Reasoned['details'];
+  readonly details: ReasonWithDetails['details'];
 
   constructor(code: ErrorCode, message: string, options: ErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
@@ -123,18 +123,21 @@ export class ColonnadeError extends Error {
 }
 
 /** Returns the details of an error that has this reason, or undefined for anything else. */
-export function detailsOf<R extends ErrorReason>(error: unknown, reason: R): ErrorDetails<R> | undefined {
+export function getErrorDetails<R extends ErrorReason>(
+  error: unknown,
+  reason: R,
+): ErrorDetails<R> | undefined {
   if (!(error instanceof ColonnadeError) || error.reason !== reason) return undefined;
   return (error.details ?? {}) as ErrorDetails<R>;
 }
 
 /** Extracts an error's reason and details, for use as the options of another error. */
-export function reasonOf({ reason, details }: ColonnadeError): Reasoned | undefined {
-  return reason && ({ reason, details } as Reasoned);
+export function getErrorReason({ reason, details }: ColonnadeError): ReasonWithDetails | undefined {
+  return reason && ({ reason, details } as ReasonWithDetails);
 }
 
 /** Builds the error options for a record that does not exist. */
-export function missing(kind: string, field?: string): ErrorOptions {
+export function missingRecordOptions(kind: string, field?: string): ErrorOptions {
   return { reason: 'missing', details: { kind }, field };
 }
 

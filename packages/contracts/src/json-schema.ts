@@ -20,7 +20,7 @@ export function schemaRef(name: string): JsonSchema {
  * Describes a schema as it appears on the wire: `int()` is a bounded JSON integer, and a pillar value can be anything.
  * @param adjust is called for each part of the result, and may change it
  */
-export function jsonSchemaOf(schema: z.ZodType, adjust?: (part: JsonSchema) => void): JsonSchema {
+export function toJsonSchema(schema: z.ZodType, adjust?: (part: JsonSchema) => void): JsonSchema {
   const { $schema: _, ...rest } = z.toJSONSchema(schema, {
     io: 'input',
     unrepresentable: 'any',

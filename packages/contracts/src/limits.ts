@@ -259,4 +259,4 @@ export const LIMITS = {
 } as const;
 
 /** Earlier versions of nats-server can empty a copy of a stream when its leader changes. */
-export const LEAST_CLUSTER_NATS = '2.15.3';
+export const MIN_CLUSTER_NATS_VERSION = '2.15.3';

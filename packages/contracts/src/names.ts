@@ -25,8 +25,8 @@ function identifierSchema(label: string) {
 
 export const zUserSub = identifierSchema('user sub');
 /** The kinds of writes that a protection can trust a user to make without approval. */
-export const ROUTINES = ['tasks', 'inventories', 'deletions'] as const;
-export type Routine = (typeof ROUTINES)[number];
+export const ROUTINE_WRITE_KINDS = ['tasks', 'inventories', 'deletions'] as const;
+export type RoutineWriteKind = (typeof ROUTINE_WRITE_KINDS)[number];
 export const zCollectionId = identifierSchema('collection id').refine(
   (text) => text !== '.' && text !== '..',
   'collection id is "." or "..", which cannot be part of a URL',
@@ -46,7 +46,7 @@ export const zTaskId = identifierSchema('task id');
 /** A plain environment such as `base` or `prod`. */
 export const zEnvName = identifierSchema('environment name');
 /** A plain environment that can hold pillars. */
-export const zOwnEnv = zEnvName.refine((text) => text !== 'auto', 'environment name "auto" is reserved');
+export const zPlainEnv = zEnvName.refine((text) => text !== 'auto', 'environment name "auto" is reserved');
 /** Like Salt, we reject minion IDs that contain a path separator. */
 export const zMinionId = identifierSchema('minion id')
   .refine((text) => !/[/\\]/u.test(text), 'minion id contains a slash')

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { int } from './bus/codec.ts';
-import { defineEndpoint, subjectOf } from './bus/endpoints.ts';
+import { buildSubject, defineEndpoint } from './bus/endpoints.ts';
 import type { EventData } from './events/data.ts';
-import { buildOwnEvent, type CloudEvent, type TlsEventType } from './events/events.ts';
+import { buildSystemEvent, type CloudEvent, type TlsEventType } from './events/events.ts';
 
 /** The CloudEvents `source` of TLS events, which are not ordered with the estate's changes. */
 export const TLS_SOURCE = 'urn:colonnade:tls';
@@ -19,7 +19,7 @@ export function buildTlsEvent(
   time = new Date().toISOString(),
 ): CloudEvent {
   const { name, uid } = resource;
-  return buildOwnEvent({
+  return buildSystemEvent({
     type,
     id: randomUUID(),
     source: TLS_SOURCE,
@@ -104,7 +104,7 @@ export type TlsReport = z.infer<typeof zTlsReport>;
  * that IngressTLS has not been seen before).
  */
 export const tlsStatus = defineEndpoint({
-  subject: subjectOf('tls', 'status'),
+  subject: buildSubject('tls', 'status'),
   server: 'tls-rotator',
   callers: ['operator', 'pillar-api'],
   request: z.strictObject({
@@ -144,14 +144,14 @@ export const zTlsStep = z.strictObject({
 export type TlsStep = z.infer<typeof zTlsStep>;
 
 /** The maximum number of steps listed in a plan. Further steps are only counted. */
-export const TLS_PLAN_STEPS = 5000;
+export const MAX_TLS_PLAN_STEPS = 5000;
 
 export const zTlsPlan = z.strictObject({
   name: z.string(),
   /** Why a pass would fail now, worded like a status condition. Null if nothing blocks it. */
   blocked: z.strictObject({ reason: z.string(), message: z.string() }).nullable(),
   /** The steps, in the order they would run. */
-  steps: z.array(zTlsStep).max(TLS_PLAN_STEPS),
+  steps: z.array(zTlsStep).max(MAX_TLS_PLAN_STEPS),
   steps_left_off: int({ min: 0 }),
   /** The number of nodes that need no work. `targets` and `failures` predict the status of the Secrets. */
   nodes_done: int({ min: 0 }),
@@ -165,7 +165,7 @@ export type TlsPlan = z.infer<typeof zTlsPlan>;
  * Kubernetes. Errors: `not_found`, `unavailable`, `overloaded`.
  */
 export const tlsPlan = defineEndpoint({
-  subject: subjectOf('tls', 'plan'),
+  subject: buildSubject('tls', 'plan'),
   server: 'tls-rotator',
   callers: ['operator'],
   request: z.strictObject({ name: zTlsName }),

@@ -1,4 +1,4 @@
-export const DATE_LIMITS = {
+export const CLOCK_JUMP_LIMITS = {
   /** A larger step of the date is a jump. */
   jumpMs: 3_600_000,
   /** A start after a longer downtime looks the same as a start under a wrong date. */
@@ -9,5 +9,5 @@ export const DATE_LIMITS = {
 
 /** Whether a stored time is so far ahead that either it or today's date must be wrong. */
 export function isFromFuture(timeMs: number, nowMs: number = Date.now()): boolean {
-  return timeMs - nowMs > DATE_LIMITS.jumpMs;
+  return timeMs - nowMs > CLOCK_JUMP_LIMITS.jumpMs;
 }

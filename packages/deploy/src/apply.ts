@@ -1,38 +1,38 @@
-import { FOLDERS } from './backup/manifest.ts';
+import { STATE_FOLDER_SERVICES } from './backup/manifest.ts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
-import { adviseOnFormerAuthorities } from './former-authorities.ts';
-import { dropHost, ranServers } from './hosts/drop.ts';
-import { runtimeOf, STARTED, uninstall } from './hosts/install.ts';
-import { surplusOf } from './hosts/installed.ts';
+import { adviseOnCaRotation } from './former-authorities.ts';
+import { dropHost, wasServerHost } from './hosts/drop.ts';
+import { getRuntime, STARTED_DIR, uninstallInstance } from './hosts/install.ts';
+import { listSurplusInstances } from './hosts/installed.ts';
 import { adviseOnMissingHosts } from './hosts/missing.ts';
 import { prepareHosts, preparePrograms, prepareSecrets } from './hosts/prepare.ts';
-import { runOn } from './hosts/shell.ts';
+import { runOnHost } from './hosts/shell.ts';
 import {
+  filterReachable,
+  getInstanceName,
   type Installation,
   type Instance,
-  instancesOf,
   isSameInstance,
-  nameOf,
-  reachable,
+  listInstances,
   usesSqlite,
 } from './installation.ts';
-import { tryNewIssuers } from './issuers.ts';
-import { asDoctor } from './key-sign-ins.ts';
-import { writeOperatorFiles } from './operator-files.ts';
+import { verifyNewIssuers } from './issuers.ts';
+import { signInAsDoctor } from './key-sign-ins.ts';
+import { writeClientConfigs } from './operator-files.ts';
 import { type Part, SERVERS, SERVICES } from './parts.ts';
-import { isUpToDate, type Plan } from './plan.ts';
+import { type DeploymentPlan, isUpToDate } from './plan.ts';
 import { renewSecrets } from './renew.ts';
-import { forgetAdminToken } from './retirement.ts';
+import { deleteRetiredAdminToken } from './retirement.ts';
 import { retry } from './retry.ts';
 import { type Rollout, rollOut } from './roll-out.ts';
-import { finishRootKeys, proveRootKeys } from './root-key/hosts.ts';
+import { cleanUpRootKeys, verifyRootKeysOnHosts } from './root-key/hosts.ts';
 import { hasRootKey } from './root-key/keys.ts';
-import { callApi, findApi } from './servers/http.ts';
+import { callApi, findApiUrl } from './servers/http.ts';
 import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
-import { checkOutsideUsers } from './servers/outside-mongodb.ts';
+import { requireExternalMongodbUsers } from './servers/outside-mongodb.ts';
 import { provisionRedis, provisionSentinels } from './servers/redis.ts';
-import { admitSpare } from './servers/spare.ts';
+import { addSpareHost } from './servers/spare.ts';
 
 /** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */
 const PART_BY_SHARED_SECRET: Readonly<Record<string, Part>> = {
@@ -48,20 +48,20 @@ const PART_BY_SHARED_SECRET: Readonly<Record<string, Part>> = {
  * When one of these parts moves, its old process stops first, because two processes would split one stream of events.
  * Other parts start their new process first.
  */
-const STOP_FIRST: readonly Part[] = ['exchange', ...FOLDERS];
+const STOP_FIRST: readonly Part[] = ['exchange', ...STATE_FOLDER_SERVICES];
 
 /**
  * Installs, changes or upgrades the hosts to match colonnade.yaml. Safe to rerun at any point.
  * @returns the remaining steps for the operator
  * @throws ColonnadeError `misconfigured`; `unavailable` for the first process that does not become ready
  */
-export async function apply(site: Installation, plan: Plan): Promise<string[]> {
+export async function applyPlan(site: Installation, plan: DeploymentPlan): Promise<string[]> {
   const { release, installed, replaced } = plan;
   await preparePrograms(site, release);
   renewSecrets(site.secrets, plan.renewed);
   prepareSecrets(site);
-  await proveRootKeys(site, release);
-  await tryNewIssuers(site, release, installed);
+  await verifyRootKeysOnHosts(site, release);
+  await verifyNewIssuers(site, release, installed);
   const cleanupSteps: string[] = [];
   // Drop these hosts before updating the proxies, whose files are the only record of them.
   for (const host of plan.dropped) {
@@ -74,20 +74,20 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   await prepareHosts(site, release);
   if (isUpToDate(site, plan))
     site.say('nothing to change on the hosts; checking that every process is ready');
-  const surplus = surplusOf(site, installed);
+  const surplus = listSurplusInstances(site, installed);
   await stopSurplus(
     site,
     surplus.filter(({ part }) => STOP_FIRST.includes(part)),
   );
-  const instancesSharingSecrets = instancesOf(site, [
+  const instancesSharingSecrets = listInstances(site, [
     ...new Set(replaced.flatMap((name) => PART_BY_SHARED_SECRET[name] ?? [])),
   ]);
   await Promise.all(
-    reachable(site, instancesSharingSecrets).map(({ part, host }) =>
-      runOn(
+    filterReachable(site, instancesSharingSecrets).map(({ part, host }) =>
+      runOnHost(
         site,
         host,
-        `[ ! -e ${STARTED}/${part} ] || { : >${STARTED}/${part}; ${runtimeOf(site, host).stop(part)}; }`,
+        `[ ! -e ${STARTED_DIR}/${part} ] || { : >${STARTED_DIR}/${part}; ${getRuntime(site, host).stop(part)}; }`,
       ),
     ),
   );
@@ -98,7 +98,7 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   const rollout = { release, installed, replacesCredentials: replaced.length > 0 };
   await startServers(site, rollout, lateProxies);
   // A new process for events can be probed only once its proxy knows it.
-  const lateApiInstances = instancesOf(site, ['pillar-api']).filter((instance) =>
+  const lateApiInstances = listInstances(site, ['pillar-api']).filter((instance) =>
     lateProxies.some(({ host }) => host === instance.host),
   );
   await startServices(site, rollout, lateApiInstances);
@@ -111,13 +111,13 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   return [
     ...cleanupSteps,
     ...adviseOnMissingHosts(site),
-    ...(plan.dropped.some((host) => ranServers(host, installed))
+    ...(plan.dropped.some((host) => wasServerHost(host, installed))
       ? [
           'A Sentinel has moved. Run "colonnade deploy master ID" for each master, and give it the new colonnade.conf.',
         ]
       : []),
-    ...(await finishRootKeys(site)),
-    ...forgetAdminToken(site),
+    ...(await cleanUpRootKeys(site)),
+    ...deleteRetiredAdminToken(site),
     ...(hasRootKey(site, 'old-root-key')
       ? [
           'The old root key can still decrypt the state of crypto-kms. Move secrets/old-root-key* to a safe place, and apply again.',
@@ -131,7 +131,7 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
           'The CA has changed. Run "colonnade deploy master ID" for each master, and give it the new ca.crt. Other clients need that file too, at the latest when the certificates are renewed.',
         ]
       : []),
-    ...adviseOnFormerAuthorities(site.secrets, plan.renewed),
+    ...adviseOnCaRotation(site.secrets, plan.renewed),
     ...(replaced.includes(BRIDGE_KEY)
       ? [
           'The bridge key has changed. Run "colonnade deploy master ID" for each sealed master, and give it the new colonnade.conf.',
@@ -155,44 +155,44 @@ export async function provision(site: Installation, canRemove = false): Promise<
  */
 export async function provisionReplicaSet(site: Installation): Promise<void> {
   // On hosts, this check is part of the preparation.
-  if (site.description.kubernetes) await retry(site, 'MongoDB', () => checkOutsideUsers(site));
+  if (site.description.kubernetes) await retry(site, 'MongoDB', () => requireExternalMongodbUsers(site));
   await retry(site, 'MongoDB', () => initiateReplicaSet(site));
   if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
 }
 
-/** The first half of `apply`: starts the servers and creates their users, but not the streams. */
+/** The first half of `applyPlan`: starts the servers and creates their users, but not the streams. */
 export async function startServers(
   site: Installation,
   rollout: Rollout,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
-  const servers = excludeInstances(instancesOf(site, [...SERVERS, 'proxy']), postponed);
+  const servers = excludeInstances(listInstances(site, [...SERVERS, 'proxy']), postponed);
   await rollOut(site, servers, rollout, async () => {
     await retry(site, 'MongoDB', () => initiateReplicaSet(site));
-    await admitSpare(site, rollout.installed);
+    await addSpareHost(site, rollout.installed);
   });
   if (!usesSqlite(site)) await retry(site, 'MongoDB', () => provisionMongodb(site));
   await retry(site, 'Redis', () => provisionRedis(site));
   await retry(site, 'the Sentinels', () => provisionSentinels(site));
 }
 
-/** The second half of `apply`: streams and services. */
+/** The second half of `applyPlan`: streams and services. */
 export async function startServices(
   site: Installation,
   rollout: Rollout,
   postponed: readonly Instance[] = [],
 ): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
-  await rollOut(site, excludeInstances(instancesOf(site, SERVICES), postponed), rollout);
+  await rollOut(site, excludeInstances(listInstances(site, SERVICES), postponed), rollout);
   // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
   let doctor: Installation | undefined;
   await retry(site, 'the API', async () => {
-    const api = await findApi(site);
+    const api = await findApiUrl(site);
     // Avoid the operator's sign-in, which may have expired by now.
-    doctor ??= await asDoctor(site, api);
+    doctor ??= await signInAsDoctor(site, api);
     await callApi(doctor, `${api}/masters`);
   });
-  writeOperatorFiles(site);
+  writeClientConfigs(site);
 }
 
 const excludeInstances = (instances: readonly Instance[], excluded: readonly Instance[]): Instance[] =>
@@ -200,7 +200,7 @@ const excludeInstances = (instances: readonly Instance[], excluded: readonly Ins
 
 async function stopSurplus(site: Installation, surplus: readonly Instance[]): Promise<void> {
   for (const instance of surplus) {
-    await uninstall(site, instance);
-    site.say(`${instance.host}: stopped ${nameOf(instance)}`);
+    await uninstallInstance(site, instance);
+    site.say(`${instance.host}: stopped ${getInstanceName(instance)}`);
   }
 }

@@ -1,20 +1,20 @@
 // Finds out which bridge key each master uses, for `doctor` and before `apply` drops a key.
 import {
   type BridgeKeyUse,
+  derivePublicBridgeKey,
   describeOutdatedKey,
   type HealthReport,
   isBridgeKey,
-  publicBridgeKey,
 } from '@colonnade/contracts';
 import { bridgeKeyId } from '@colonnade/contracts/bridge-seal';
 import { BRIDGE_KEY, OLD_BRIDGE_KEY, setsBridgeKey } from './bridge-keys.ts';
-import { mastersIn } from './config/redis.ts';
-import type { Installed } from './hosts/installed.ts';
+import { listMasterIds } from './config/redis.ts';
+import type { InstalledInstance } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
-import { asDoctor } from './key-sign-ins.ts';
-import type { Finding } from './look.ts';
-import { callApi, findApi } from './servers/http.ts';
-import { messageOf } from './text.ts';
+import { signInAsDoctor } from './key-sign-ins.ts';
+import type { DoctorFinding } from './look.ts';
+import { callApi, findApiUrl } from './servers/http.ts';
+import { getErrorMessage } from './text.ts';
 
 const CHECK_NAME = 'bridge keys';
 const KEY_FILES = [BRIDGE_KEY, OLD_BRIDGE_KEY];
@@ -30,10 +30,10 @@ async function fetchKeyUses(site: Installation, api: string): Promise<BridgeKeyU
  * Warns about each master that uses an old key or may still have it, and fails for each master on an unknown one.
  * @param signedInSite the installation with a token for the API
  */
-export async function examineBridgeKeys(
+export async function checkBridgeKeys(
   api: string,
   signedInSite: Promise<Installation>,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   try {
     const site = await signedInSite;
     const uses = await fetchKeyUses(site, api);
@@ -49,12 +49,14 @@ export async function examineBridgeKeys(
     return [...outdatedFindings, ...unseenFindings];
   } catch (error) {
     // The API's own checks report the failure.
-    return [{ check: CHECK_NAME, ok: true, warning: true, detail: `cannot be checked: ${messageOf(error)}` }];
+    return [
+      { check: CHECK_NAME, ok: true, warning: true, detail: `cannot be checked: ${getErrorMessage(error)}` },
+    ];
   }
 }
 
 /** Mergers forget what they saw when they restart, so during a rotation an idle master may have either key. */
-function checkUnseenMasters(site: Installation, uses: readonly BridgeKeyUse[]): Finding[] {
+function checkUnseenMasters(site: Installation, uses: readonly BridgeKeyUse[]): DoctorFinding[] {
   if (!site.secrets.has(OLD_BRIDGE_KEY)) return [];
   return listSealedMasters(site)
     .filter((id) => !uses.some(({ master }) => master === id))
@@ -71,9 +73,9 @@ function checkUnseenMasters(site: Installation, uses: readonly BridgeKeyUse[]): 
  * saw when they restart, so this includes every sealed master that hasn't been seen using a remaining key.
  * @param renewed the files in `secrets` to regenerate
  */
-export async function mastersLosingKey(
+export async function listMastersLosingKey(
   site: Installation,
-  installed: readonly Pick<Installed, 'part' | 'files'>[],
+  installed: readonly Pick<InstalledInstance, 'part' | 'files'>[],
   renewed: readonly string[],
 ): Promise<string[]> {
   const { secrets } = site;
@@ -85,10 +87,10 @@ export async function mastersLosingKey(
     mergers.flatMap(({ files }) => KEY_FILES.map((name) => files[name])),
   ).difference(keptKeyIds);
   if (droppedKeyIds.size === 0) return [];
-  const uses = await findApi(site)
-    .then(async (api) => fetchKeyUses(await asDoctor(site, api), api))
+  const uses = await findApiUrl(site)
+    .then(async (api) => fetchKeyUses(await signInAsDoctor(site, api), api))
     .catch((error): BridgeKeyUse[] => {
-      site.say(`warning: cannot tell which bridge key each master uses: ${messageOf(error)}`);
+      site.say(`warning: cannot tell which bridge key each master uses: ${getErrorMessage(error)}`);
       return [];
     });
   const findMastersUsing = (ids: ReadonlySet<string>) =>
@@ -102,7 +104,7 @@ export async function mastersLosingKey(
 
 /** A recovered folder has no colonnade.conf, so such a master is assumed to be sealed. */
 function listSealedMasters({ secrets }: Installation): string[] {
-  return mastersIn(secrets).filter((id) => {
+  return listMasterIds(secrets).filter((id) => {
     const conf = secrets.find(`masters/${id}/colonnade.conf`);
     return conf === undefined || setsBridgeKey(conf);
   });
@@ -110,5 +112,5 @@ function listSealedMasters({ secrets }: Installation): string[] {
 
 function toKeyIds(privateKeys: readonly (string | undefined)[]): Set<string> {
   const valid = privateKeys.map((text = '') => text.trim()).filter(isBridgeKey);
-  return new Set(valid.map((key) => bridgeKeyId(publicBridgeKey(key, BRIDGE_KEY))));
+  return new Set(valid.map((key) => bridgeKeyId(derivePublicBridgeKey(key, BRIDGE_KEY))));
 }

@@ -1,8 +1,8 @@
 // Manages the sealed bridge's keys in `secrets`. An installation without a key has only plain masters.
-import { createBridgeKey, publicBridgeKey } from '@colonnade/contracts';
-import { configDir } from './parts.ts';
-import type { Secrets } from './secrets.ts';
-import type { Files } from './text.ts';
+import { createBridgeKey, derivePublicBridgeKey } from '@colonnade/contracts';
+import { getConfigDir } from './parts.ts';
+import type { SecretsFolder } from './secrets.ts';
+import type { FileMap } from './text.ts';
 
 export const BRIDGE_KEY = 'bridge-key';
 /** During a rotation, the mergers also answer masters that still use the old key. */
@@ -12,7 +12,7 @@ export const OLD_BRIDGE_KEY = 'old-bridge-key';
  * Creates the bridge key for a new installation. Call this before creating any other secret. An upgraded installation
  * gets no key, because its masters may have modules that reject `bridge_key`.
  */
-export function seedBridgeKey(secrets: Secrets): void {
+export function seedBridgeKey(secrets: SecretsFolder): void {
   // Check two files, because `--renew` may have removed one of them.
   const isNew = !secrets.has('redis-merger') && !secrets.has('provisioner.nk');
   if (isNew) secrets.get(BRIDGE_KEY, createBridgeKey);
@@ -22,26 +22,26 @@ export function seedBridgeKey(secrets: Secrets): void {
  * The `bridge_key` value for new masters, if the installation has a key.
  * @throws ColonnadeError `misconfigured`
  */
-export function findPublicBridgeKey(secrets: Secrets): string | undefined {
+export function findPublicBridgeKey(secrets: SecretsFolder): string | undefined {
   const key = secrets.find(BRIDGE_KEY);
-  return key === undefined ? undefined : publicBridgeKey(key, secrets.path(BRIDGE_KEY));
+  return key === undefined ? undefined : derivePublicBridgeKey(key, secrets.path(BRIDGE_KEY));
 }
 
 /** Whether a master's colonnade.conf sets `bridge_key` outside a comment. */
 export const setsBridgeKey = (conf: string): boolean => /^[^#\n]*\bbridge_key\b/mu.test(conf);
 
-export function bridgeKeyFiles(secrets: Secrets): Files {
+export function getBridgeKeyFiles(secrets: SecretsFolder): FileMap {
   const names = [BRIDGE_KEY, OLD_BRIDGE_KEY].filter(secrets.has);
   return Object.fromEntries(names.map((name) => [name, secrets.get(name)]));
 }
 
 /** The settings that tell pillar-api the public key, or the mergers where their keys are. */
-export function bridgeKeySettings(
-  secrets: Secrets,
+export function buildBridgeKeySettings(
+  secrets: SecretsFolder,
   service: 'pillar-api' | 'pillar-merger',
 ): Record<string, string> {
   const publicKey = findPublicBridgeKey(secrets);
   if (service === 'pillar-api') return publicKey === undefined ? {} : { BRIDGE_PUBLIC_KEY: publicKey };
-  const paths = Object.keys(bridgeKeyFiles(secrets)).map((name) => `${configDir(service)}/${name}`);
+  const paths = Object.keys(getBridgeKeyFiles(secrets)).map((name) => `${getConfigDir(service)}/${name}`);
   return paths.length === 0 ? {} : { BRIDGE_KEY_FILES: paths.join(',') };
 }

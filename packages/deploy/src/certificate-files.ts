@@ -1,10 +1,10 @@
 // The `doctor` check for certificates that are about to expire.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { HEALTH_CHECKS, nearsEndAt, REPLACE_CA_PAGE } from '@colonnade/contracts';
+import { computeExpiryThreshold, HEALTH_CHECKS, REPLACE_CA_PAGE } from '@colonnade/contracts';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
 import { daysUntil } from './certificates.ts';
-import { runOn } from './hosts/shell.ts';
+import { runOnHost } from './hosts/shell.ts';
 import type { Installation } from './installation.ts';
 import { CONFIG_ROOT } from './parts.ts';
 
@@ -14,14 +14,17 @@ export type CertificateFile = { name: string; pem: string; isOwn?: boolean };
 const DAY_MS = 86_400_000;
 
 /** Prints the certificates in each subfolder, with a line that names the file before each one. */
-export const LIST_CERTIFICATES = 'tail -v -n +1 */*.crt';
+export const LIST_CERTIFICATES_COMMAND = 'tail -v -n +1 */*.crt';
 
 export async function readHostCertificates(site: Installation, host: string): Promise<CertificateFile[]> {
-  return splitListing(await runOn(site, host, `cd ${CONFIG_ROOT}; ${LIST_CERTIFICATES}`), site.dir);
+  return parseCertificateListing(
+    await runOnHost(site, host, `cd ${CONFIG_ROOT}; ${LIST_CERTIFICATES_COMMAND}`),
+    site.dir,
+  );
 }
 
 /** @param dir the folder of colonnade.yaml. The operator's own files are named relative to it */
-export function splitListing(listing: string, dir: string): CertificateFile[] {
+export function parseCertificateListing(listing: string, dir: string): CertificateFile[] {
   return Array.from(listing.matchAll(/==> (\S+) <==(.*?)(?===> |$)/gsu), ([, file = '', pem = '']) =>
     existsSync(path.join(dir, 'files', file))
       ? { name: `files/${file}`, pem, isOwn: true }
@@ -43,7 +46,11 @@ export function checkCertificates(files: readonly CertificateFile[], warnDays: n
   const overdue = certificates.find(
     (certificate) =>
       Date.now() >
-      nearsEndAt(certificate.ends_at_ms, certificate.is_ca ? undefined : certificate.lifetime_ms, limits),
+      computeExpiryThreshold(
+        certificate.ends_at_ms,
+        certificate.is_ca ? undefined : certificate.lifetime_ms,
+        limits,
+      ),
   );
   const { name, file, is_ca, ends_at_ms } = overdue ?? certificates[0];
   if (overdue === undefined) return `valid for ${daysUntil(new Date(ends_at_ms))} more days`;

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Secrets } from './secrets.ts';
-import { messageOf } from './text.ts';
+import type { SecretsFolder } from './secrets.ts';
+import { getErrorMessage } from './text.ts';
 
 /**
  * `ca` signs the certificates that clients verify. Each of the other CAs signs only the members of one NATS cluster, so
@@ -18,7 +18,7 @@ const SERVER_EXTENSIONS = [
   'authorityKeyIdentifier=keyid',
 ];
 
-const buildSignerArgs = (secrets: Secrets, ca: CaName): string[] => [
+const buildSignerArgs = (secrets: SecretsFolder, ca: CaName): string[] => [
   '-CA',
   secrets.path(`${ca}.crt`),
   '-CAkey',
@@ -29,7 +29,7 @@ const buildSignerArgs = (secrets: Secrets, ca: CaName): string[] => [
 export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / 86_400_000);
 
 /** The certificate of a CA as PEM. A new CA is valid for ten years. */
-export function authority(secrets: Secrets, name: CaName = 'ca'): string {
+export function ensureCaCertificate(secrets: SecretsFolder, name: CaName = 'ca'): string {
   return `${secrets.get(`${name}.crt`, () => signCa(secrets, name, name))}\n`;
 }
 
@@ -37,7 +37,7 @@ export function authority(secrets: Secrets, name: CaName = 'ca'): string {
  * Gives a CA a new key. The old certificate stays in the file after the new one, so that the servers' certificates
  * remain valid until they are renewed.
  */
-export function renewAuthority(secrets: Secrets, name: string): void {
+export function renewCa(secrets: SecretsFolder, name: string): void {
   const previousPem = secrets.find(`${name}.crt`) ?? '';
   secrets.remove(`${name}.key`);
   // Clients look up the issuer by name, so the new CA needs a different one.
@@ -45,10 +45,10 @@ export function renewAuthority(secrets: Secrets, name: string): void {
 }
 
 /** Whether `deploy` made this CA. */
-export const isOwnAuthority = (pem: string): boolean =>
+export const isGeneratedCa = (pem: string): boolean =>
   new X509Certificate(pem).subject.startsWith('CN=Colonnade ');
 
-function signCa(secrets: Secrets, name: string, title: string): string {
+function signCa(secrets: SecretsFolder, name: string, title: string): string {
   const extensions = ['basicConstraints=critical,CA:TRUE', 'keyUsage=critical,keyCertSign,cRLSign'];
   return sign(secrets, name, extensions, ['-days', '3650'], title);
 }
@@ -58,10 +58,15 @@ function signCa(secrets: Secrets, name: string, title: string): string {
  * days.
  * @throws ColonnadeError `misconfigured` if that requires a CA key that is missing, or if openssl fails
  */
-export function certificate(secrets: Secrets, name: string, hosts: readonly string[], ca: CaName = 'ca') {
-  const caText = authority(secrets, ca);
+export function ensureCertificate(
+  secrets: SecretsFolder,
+  name: string,
+  hosts: readonly string[],
+  ca: CaName = 'ca',
+) {
+  const caText = ensureCaCertificate(secrets, ca);
   const file = `${name}.crt`;
-  if (isDue(secrets, name, hosts, ca)) {
+  if (isCertificateDue(secrets, name, hosts, ca)) {
     const names = [...new Set(hosts)].map((host) => `${isIP(host) ? 'IP' : 'DNS'}:${host}`).join(',');
     if (!secrets.has(`${ca}.key`)) {
       throw new ColonnadeError(
@@ -83,7 +88,7 @@ export function certificate(secrets: Secrets, name: string, hosts: readonly stri
  * Returns a server certificate that is signed like the real ones. Its key is discarded, and nothing is saved.
  * @returns undefined if the CA cannot sign, which matters only once a real certificate is due
  */
-export function issueSample(secrets: Secrets): string | undefined {
+export function issueSampleCertificate(secrets: SecretsFolder): string | undefined {
   const keyArgs = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-noenc', '-keyout', '/dev/null'];
   try {
     return issue('a sample', 'sample', SERVER_EXTENSIONS, [...keyArgs, ...buildSignerArgs(secrets, 'ca')]);
@@ -93,7 +98,12 @@ export function issueSample(secrets: Secrets): string | undefined {
 }
 
 /** Whether a certificate must be issued. Without the CA's key, the existing one is used until it expires. */
-export function isDue(secrets: Secrets, name: string, hosts: readonly string[], ca: CaName = 'ca'): boolean {
+export function isCertificateDue(
+  secrets: SecretsFolder,
+  name: string,
+  hosts: readonly string[],
+  ca: CaName = 'ca',
+): boolean {
   const pem = secrets.find(`${name}.crt`);
   if (pem === undefined) return true;
   const certificate = new X509Certificate(pem);
@@ -105,7 +115,7 @@ export function isDue(secrets: Secrets, name: string, hosts: readonly string[], 
 }
 
 function sign(
-  secrets: Secrets,
+  secrets: SecretsFolder,
   name: string,
   extensions: readonly string[],
   extraArgs: readonly string[],
@@ -141,7 +151,7 @@ function issue(
   } catch (error) {
     throw new ColonnadeError(
       'misconfigured',
-      `${label} could not be issued; this needs OpenSSL 3: ${messageOf(error)}`,
+      `${label} could not be issued; this needs OpenSSL 3: ${getErrorMessage(error)}`,
     );
   }
 }

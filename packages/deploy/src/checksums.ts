@@ -17,7 +17,8 @@ function readChecksums(dir: string): Map<string, string> {
 }
 
 /** Whether the SHA256SUMS in the same folder lists a file. */
-export const isListed = (file: string): boolean => readChecksums(path.dirname(file)).has(path.basename(file));
+export const hasChecksum = (file: string): boolean =>
+  readChecksums(path.dirname(file)).has(path.basename(file));
 
 /** Adds files to the folder's checksum list, keeping the lines of other releases that still exist. */
 export async function writeChecksums(dir: string, names: readonly string[]): Promise<void> {
@@ -34,7 +35,7 @@ export async function writeChecksums(dir: string, names: readonly string[]): Pro
  * @param warn called if the list omits the archive, since it may belong to another download
  * @throws ColonnadeError `misconfigured` if the hashes differ
  */
-export async function checkedHashOf(archive: string, warn: (text: string) => void): Promise<string> {
+export async function hashAndVerify(archive: string, warn: (text: string) => void): Promise<string> {
   const dir = path.dirname(archive);
   const hash = await hashFile(archive);
   const expectedHash = readChecksums(dir).get(path.basename(archive));

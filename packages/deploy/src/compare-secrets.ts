@@ -1,16 +1,21 @@
 // Compares the folder `secrets` with what the hosts hold.
 import { OLD_BRIDGE_KEY } from './bridge-keys.ts';
-import { isOwnAuthority } from './certificates.ts';
-import { OUTSIDE_CA } from './config/outside-mongodb.ts';
-import { mastersIn } from './config/redis.ts';
-import { CLIENT_SECRET, DOCTOR_KEY } from './config/sign-in.ts';
-import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
-import type { Installed } from './hosts/installed.ts';
-import { type Installation, isRetiring, partsOn } from './installation.ts';
-import { findKeyId, hasRootKey, isOfRootKey, isRotationRequested } from './root-key/keys.ts';
+import { isGeneratedCa } from './certificates.ts';
+import { EXTERNAL_MONGODB_CA_FILE } from './config/outside-mongodb.ts';
+import { listMasterIds } from './config/redis.ts';
+import { CLIENT_SECRET_FILE, DOCTOR_KEY } from './config/sign-in.ts';
+import {
+  extractCredentials,
+  type InstalledCredential,
+  isCaFile,
+  listInstalledKeyIds,
+} from './credentials.ts';
+import type { InstalledInstance } from './hosts/installed.ts';
+import { type Installation, isBootstrapTokenRetired, listPartsOnHost } from './installation.ts';
+import { findKeyId, hasRootKey, isRootKeyFile, isRotationRequested } from './root-key/keys.ts';
 
 /** Each list contains the names of files in `secrets`. */
-export type Comparison = {
+export type SecretsComparison = {
   /** Present on the hosts but missing from the folder. Regenerating one would lock someone out. */
   lost: string[];
   /** Secrets that have a different value on the hosts. */
@@ -19,61 +24,71 @@ export type Comparison = {
   notes: { name: string; outcome: string }[];
 };
 
-const isLeafCertificate = (name: string) => name.endsWith('.crt') && !isAuthority(name);
+const isLeafCertificate = (name: string) => name.endsWith('.crt') && !isCaFile(name);
 
 /** The credentials held by the processes that are still in colonnade.yaml. */
-export function heldCredentials(site: Installation, installed: readonly Installed[]): Credential[] {
+export function listInstalledCredentials(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+): InstalledCredential[] {
   return installed
-    .filter(({ part, host }) => partsOn(site, host).includes(part))
-    .flatMap((instance) => credentialsIn(instance, instance.files))
+    .filter(({ part, host }) => listPartsOnHost(site, host).includes(part))
+    .flatMap((instance) => extractCredentials(instance, instance.files))
     .filter(({ name }) => site.description.exchange || name !== 'exchange-key')
-    .filter(({ name }) => name !== (isRetiring(site) ? 'admin-token' : DOCTOR_KEY));
+    .filter(({ name }) => name !== (isBootstrapTokenRetired(site) ? 'admin-token' : DOCTOR_KEY));
 }
 
-export function compareSecrets(site: Installation, credentials: readonly Credential[]): Comparison {
+export function compareSecrets(
+  site: Installation,
+  credentials: readonly InstalledCredential[],
+): SecretsComparison {
   const { secrets } = site;
-  const toSortedNames = (subset: readonly Credential[]) =>
+  const toSortedNames = (subset: readonly InstalledCredential[]) =>
     [...new Set(subset.map(({ name }) => name))].sort();
   const missing = toSortedNames(credentials.filter(({ name }) => !secrets.has(name)));
-  // `checkMastersKept` handles deleted masters, and a root key is compared as a whole, not file by file. The client
+  // `assertNoMasterLockedOut` handles deleted masters, and a root key is compared as a whole, not file by file. The client
   // secret and the old bridge key may be removed on purpose.
   const canBeMissing = (name: string) =>
     name.startsWith('masters/') ||
-    isOfRootKey(name) ||
-    name === CLIENT_SECRET ||
+    isRootKeyFile(name) ||
+    name === CLIENT_SECRET_FILE ||
     name === OLD_BRIDGE_KEY ||
     isLeafCertificate(name);
-  const keyIds = heldKeyIds(credentials);
+  const keyIds = listInstalledKeyIds(credentials);
   const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isRotationRequested(site);
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
-  const differs = ({ name, fits }: Credential) =>
-    secrets.has(name) && !isLeafCertificate(name) && !isOfRootKey(name) && !fits(secrets.get(name));
+  const differs = ({ name, fits }: InstalledCredential) =>
+    secrets.has(name) && !isLeafCertificate(name) && !isRootKeyFile(name) && !fits(secrets.get(name));
   // The secret may have been lost, or the client may now be public, so ask the operator.
-  const dropsClientSecret = missing.includes(CLIENT_SECRET) && site.description.sign_in?.people !== undefined;
+  const dropsClientSecret =
+    missing.includes(CLIENT_SECRET_FILE) && site.description.sign_in?.people !== undefined;
   const buildNoteIfMissing = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
   return {
     lost: [...missing.filter((name) => !canBeMissing(name)), ...(isKeyLost ? ['root-key'] : [])],
     changed: [
       ...toSortedNames(credentials.filter(differs)),
       ...(isKeyChanged ? ['root-key'] : []),
-      ...(dropsClientSecret ? [CLIENT_SECRET] : []),
+      ...(dropsClientSecret ? [CLIENT_SECRET_FILE] : []),
     ],
     notes: [
       ...(dropsClientSecret
-        ? [{ name: CLIENT_SECRET, outcome: 'people can then sign in only if the client is public' }]
+        ? [{ name: CLIENT_SECRET_FILE, outcome: 'people can then sign in only if the client is public' }]
         : []),
       ...missing
         .filter(isLeafCertificate)
         .flatMap((name) =>
-          buildNoteIfMissing(name, name === OUTSIDE_CA ? 'the hosts stop using it' : 'it is issued again'),
+          buildNoteIfMissing(
+            name,
+            name === EXTERNAL_MONGODB_CA_FILE ? 'the hosts stop using it' : 'it is issued again',
+          ),
         ),
-      ...lostAuthorityKeys(site, credentials).flatMap((name) =>
+      ...listLostCaKeys(site, credentials).flatMap((name) =>
         buildNoteIfMissing(
           name,
           'no certificate can be renewed. Restore the file, or run "colonnade deploy recover"',
         ),
       ),
-      ...mastersIn(secrets).flatMap((id) =>
+      ...listMasterIds(secrets).flatMap((id) =>
         ['token', 'redis-password', 'ca.crt', 'colonnade.conf'].flatMap((file) =>
           buildNoteIfMissing(
             `masters/${id}/${file}`,
@@ -88,10 +103,11 @@ export function compareSecrets(site: Installation, credentials: readonly Credent
 /**
  * Lists the missing keys of CAs that `deploy` created. Operators who supply their own CA may keep its key elsewhere.
  */
-export function lostAuthorityKeys({ secrets }: Installation, credentials: readonly Credential[]): string[] {
-  const generatedCas = credentials.filter(
-    ({ name, text }) => isAuthority(name) && isOwnAuthority(text ?? ''),
-  );
+export function listLostCaKeys(
+  { secrets }: Installation,
+  credentials: readonly InstalledCredential[],
+): string[] {
+  const generatedCas = credentials.filter(({ name, text }) => isCaFile(name) && isGeneratedCa(text ?? ''));
   return [...new Set(generatedCas.map(({ name }) => name.replace(/crt$/u, 'key')))].filter(
     (name) => !secrets.has(name),
   );

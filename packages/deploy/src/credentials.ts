@@ -1,17 +1,17 @@
 // Traces the files of an installed process back to the files in `secrets` that they came from.
 import { readUserNkey } from '@colonnade/bus';
 import { DOCTOR_RULE } from '@colonnade/contracts';
-import { publicKeyOf } from '@colonnade/identity';
+import { derivePublicKey } from '@colonnade/identity';
 import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
-import { OUTSIDE_CA } from './config/outside-mongodb.ts';
-import { DOCTOR_KEY, readRetiringSettings } from './config/sign-in.ts';
+import { EXTERNAL_MONGODB_CA_FILE } from './config/outside-mongodb.ts';
+import { DOCTOR_KEY, parseSignInFileIfRetired } from './config/sign-in.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
-import { EXTENSIONS, ROOT_KEYS } from './root-key/keys.ts';
-import { digest, type Files, sha256 } from './text.ts';
+import { PROTECTED_KEY_EXTENSIONS, ROOT_KEY_NAMES } from './root-key/keys.ts';
+import { computeDigest, type FileMap, sha256 } from './text.ts';
 
 /** A process's copy of a file from `secrets`. */
-export type Credential = {
+export type InstalledCredential = {
   name: string;
   /** Undefined if the host has only a hash or a public key. */
   text: string | undefined;
@@ -21,9 +21,9 @@ export type Credential = {
 
 const ADMIN_TOKEN = { 'bootstrap-token': 'admin-token' };
 const ROOT_KEY_FILES = Object.fromEntries(
-  ROOT_KEYS.flatMap((name) => [
+  ROOT_KEY_NAMES.flatMap((name) => [
     [`kms-${name}`, name],
-    ...EXTENSIONS.map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
+    ...PROTECTED_KEY_EXTENSIONS.map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
   ]),
 );
 
@@ -47,20 +47,20 @@ const SECRET_FILES_BY_SERVICE: Readonly<Record<Service, Readonly<Record<string, 
 };
 
 /** Whether a file name in a service's folder belongs to one of its credentials. */
-export const isCredentialOf = (service: Service, file: string): boolean =>
+export const isCredentialFile = (service: Service, file: string): boolean =>
   Object.hasOwn(SECRET_FILES_BY_SERVICE[service], file);
 
 const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;
 
 /** The credentials in the configuration folder of a process. */
-export function credentialsIn({ part, host }: Instance, files: Files): Credential[] {
+export function extractCredentials({ part, host }: Instance, files: FileMap): InstalledCredential[] {
   if (isService(part)) {
     const names = { 'nats-nkey-seed': `${part}.nk`, 'nats-ca': 'ca.crt', ...SECRET_FILES_BY_SERVICE[part] };
     const credentials = Object.entries(names).flatMap(([file, name]) =>
       toVerbatimCredential(name, files[file]),
     );
     if (files['store-ca'] !== files['nats-ca'])
-      credentials.push(...toVerbatimCredential(OUTSIDE_CA, files['store-ca']));
+      credentials.push(...toVerbatimCredential(EXTERNAL_MONGODB_CA_FILE, files['store-ca']));
     return part === 'crypto-kms' ? [...credentials, ...extractDoctorKey(files['sign-in'])] : credentials;
   }
   const find = (file: string, pattern: RegExp) => pattern.exec(files[file] ?? '')?.[1];
@@ -88,31 +88,31 @@ export function credentialsIn({ part, host }: Instance, files: Files): Credentia
 }
 
 /** The digests of the root keys that the processes hold, plain or protected. There are two during a rotation. */
-export function heldKeyIds(credentials: readonly Credential[]): string[] {
+export function listInstalledKeyIds(credentials: readonly InstalledCredential[]): string[] {
   return credentials.flatMap(({ name, text = '' }) => {
-    if (name === 'root-key') return digest(text);
+    if (name === 'root-key') return computeDigest(text);
     return name === 'root-key.id' ? text : [];
   });
 }
 
-function toVerbatimCredential(name: string, text: string | undefined): Credential[] {
+function toVerbatimCredential(name: string, text: string | undefined): InstalledCredential[] {
   return text === undefined ? [] : [{ name, text: text.trim(), fits: (other) => other === text.trim() }];
 }
 
-function extractDoctorKey(signInFile: string | undefined): Credential[] {
-  const settings = readRetiringSettings(signInFile);
+function extractDoctorKey(signInFile: string | undefined): InstalledCredential[] {
+  const settings = parseSignInFileIfRetired(signInFile);
   if (settings === undefined) return [];
   const installedPublicKey = settings.ci?.find(({ name }) => name === DOCTOR_RULE)?.jwks?.keys[0]?.x;
   return [
     {
       name: DOCTOR_KEY,
       text: undefined,
-      fits: (key) => publicKeyOf(Buffer.from(key)) === installedPublicKey,
+      fits: (key) => derivePublicKey(Buffer.from(key)) === installedPublicKey,
     },
   ];
 }
 
-function extractNatsKeys(config: string): Credential[] {
+function extractNatsKeys(config: string): InstalledCredential[] {
   return [...config.matchAll(/# (\S+)\s+\{\s+nkey: "?(\w+)/gu)].map(([, user, publicKey]) => ({
     name: `${user}.nk`,
     text: undefined,
@@ -120,7 +120,7 @@ function extractNatsKeys(config: string): Credential[] {
   }));
 }
 
-function extractRedisUsers(acl: string): Credential[] {
+function extractRedisUsers(acl: string): InstalledCredential[] {
   const serviceUsers = [...acl.matchAll(/^user (?:colonnade|pillar)-(\w+) .*?#(\w+)/gmu)].map(
     ([, user, hash]) => ({
       name: `redis-${user}`,
@@ -134,5 +134,4 @@ function extractRedisUsers(acl: string): Credential[] {
   return [...serviceUsers, ...masters];
 }
 
-export const isAuthority = (name: string): boolean =>
-  /^(?:exchange-)?(?:routes-)?ca\.(?:crt|key)$/u.test(name);
+export const isCaFile = (name: string): boolean => /^(?:exchange-)?(?:routes-)?ca\.(?:crt|key)$/u.test(name);

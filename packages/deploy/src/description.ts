@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts';
-import { closest } from '@colonnade/contracts/closest';
-import { findYamlSlip } from '@colonnade/value';
+import { findClosestName } from '@colonnade/contracts/closest';
+import { findYamlMistake } from '@colonnade/value';
 import { parse, type YAMLError } from 'yaml';
 import { z } from 'zod';
-import { KUBERNETES_KEYS } from './kubernetes-keys.ts';
-import { findUrlError } from './mongodb-url.ts';
-import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
-import { findPlacementError, PLACED, zInstances } from './placement.ts';
-import { messageOf } from './text.ts';
+import { KUBERNETES_CONFIG_FIELDS } from './kubernetes-keys.ts';
+import { findMongoUrlProblem } from './mongodb-url.ts';
+import { PORT_NAMES, resolvePorts, SERVERS, SERVICES } from './parts.ts';
+import { findPlacementProblem, PLACEMENT_KEYS, zInstances } from './placement.ts';
+import { getErrorMessage } from './text.ts';
 
 const EXAMPLE = '{hosts: [a.example, b.example, c.example]}';
 
@@ -83,12 +83,12 @@ const zFields = z.strictObject({
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{0,62}$/u, 'must be the name of a namespace')
     .optional(),
-  ...KUBERNETES_KEYS,
+  ...KUBERNETES_CONFIG_FIELDS,
   instances: zInstances.optional(),
   mongodb: z
     .string('must be the URL of a replica set')
     .superRefine((url, context) => {
-      const message = findUrlError(url);
+      const message = findMongoUrlProblem(url);
       // With this form, unlike with a plain string, the rules for the whole file are still checked.
       if (message) context.addIssue({ code: 'custom', message });
     })
@@ -153,7 +153,7 @@ const zDeployConfig = zFields
     '"ports" is for hosts: in Kubernetes, set the port at your ingress',
   )
   .superRefine((config, context) => {
-    const ports = portsOf(config.ports);
+    const ports = resolvePorts(config.ports);
     const names = Object.entries(PORT_NAMES);
     for (const [port, users] of Map.groupBy(names, ([, part]) => ports[part])) {
       const portUsers = [...users.map(([name]) => name), ...(port === 22 ? ['SSH'] : [])];
@@ -167,13 +167,13 @@ const zDeployConfig = zFields
     'ports: only "api" can be below 1024, and not with "image"',
   )
   .superRefine(({ instances = {}, hosts, ports, size }, context) => {
-    for (const service of PLACED) {
-      const message = findPlacementError(service, instances, hosts, portsOf(ports), size === 'small');
+    for (const service of PLACEMENT_KEYS) {
+      const message = findPlacementProblem(service, instances, hosts, resolvePorts(ports), size === 'small');
       if (message) context.addIssue({ code: 'custom', path: ['instances', service], message });
     }
   })
   .superRefine((config, context) => {
-    for (const key of Object.keys(KUBERNETES_KEYS))
+    for (const key of Object.keys(KUBERNETES_CONFIG_FIELDS))
       if (config.hosts && key in config)
         context.addIssue(`"${key}" is only for Kubernetes, so it cannot be used with "hosts"`);
   })
@@ -186,13 +186,13 @@ const zDeployConfig = zFields
     '"kubernetes" needs "image" and "url"',
   );
 
-export type Description = z.infer<typeof zDeployConfig>;
+export type DeployConfig = z.infer<typeof zDeployConfig>;
 
 /**
  * Reads colonnade.yaml.
  * @throws ColonnadeError `misconfigured`, listing every problem
  */
-export function readDescription(file: string): Description {
+export function readDeployConfig(file: string): DeployConfig {
   const text = readText(file);
   const result = zDeployConfig.safeParse(parseYaml(file, text) ?? {}, { error: explainIssue });
   if (result.success) return result.data;
@@ -225,7 +225,7 @@ function listSchemaKeys(schema: unknown): string[] {
 }
 
 function describeUnknownKey(key: string, knownKeys: readonly string[]): string {
-  const suggestion = closest(key, knownKeys);
+  const suggestion = findClosestName(key, knownKeys);
   return `unknown key "${key}" (${suggestion === undefined ? `known: ${knownKeys.join(', ')}` : `did you mean "${suggestion}"?`})`;
 }
 
@@ -233,7 +233,8 @@ function readText(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw createReadError(file, messageOf(error));
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT')
+      throw createReadError(file, getErrorMessage(error));
     throw new ColonnadeError('misconfigured', `${file} does not exist. Here is an example: ${EXAMPLE}`);
   }
 }
@@ -244,13 +245,13 @@ function parseYaml(file: string, text: string): unknown {
     return parse(text, { schema: 'failsafe' });
   } catch (error) {
     assertNoYamlMistake(file, text, (error as Partial<YAMLError>).pos?.[0]);
-    throw createReadError(file, messageOf(error));
+    throw createReadError(file, getErrorMessage(error));
   }
 }
 
 /** Throws if the file has a mistake that is hard to see, because the errors that follow from it would mislead. */
 function assertNoYamlMistake(file: string, text: string, errorOffset?: number): void {
-  const mistake = findYamlSlip(text, errorOffset);
+  const mistake = findYamlMistake(text, errorOffset);
   if (mistake !== undefined)
     throw createReadError(file, `${mistake.what} (line ${text.slice(0, mistake.offset).split('\n').length})`);
 }

@@ -1,42 +1,42 @@
 import { readdirSync } from 'node:fs';
-import { judgeBackup } from '@colonnade/bus/judge-ends';
-import { judgeFill } from '@colonnade/bus/judge-streams';
-import { HEALTH_CHECKS, quantity } from '@colonnade/contracts';
+import { checkBackupAge } from '@colonnade/bus/judge-ends';
+import { checkStreamUsage } from '@colonnade/bus/judge-streams';
+import { formatQuantity, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { StreamInfo } from '@nats-io/jetstream';
-import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
-import { examineBridgeKeys } from './bridge-key-uses.ts';
+import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from './backup/manifest.ts';
+import { checkBridgeKeys } from './bridge-key-uses.ts';
 import { checkCertificates, readHostCertificates } from './certificate-files.ts';
 import { daysUntil } from './certificates.ts';
-import { doctorKeyOf } from './config/sign-in.ts';
+import { ensureDoctorKey } from './config/sign-in.ts';
 import { listHealthProblems } from './health-problems.ts';
-import { checkClock, checkDisk, checkRights, examineSwap } from './hosts/checks.ts';
-import { compareHooks, examineStandbys } from './hosts/hooks.ts';
+import { checkClock, checkDisk, checkFilePermissions, checkSwap } from './hosts/checks.ts';
+import { checkStandbys, compareHooks } from './hosts/hooks.ts';
 import { isRunning, readLog } from './hosts/install.ts';
 import { findMissingHosts } from './hosts/missing.ts';
-import { examinePaths } from './hosts/paths.ts';
+import { checkConnectivity } from './hosts/paths.ts';
 import {
-  addressesOf,
-  hostsOf,
+  filterReachable,
+  getInstanceName,
   type Installation,
   type Instance,
-  instancesOf,
-  isRetiring,
-  nameOf,
-  reachable,
+  isBootstrapTokenRetired,
+  listAddresses,
+  listHosts,
+  listInstances,
 } from './installation.ts';
-import { examineIssuers } from './issuers.ts';
-import { asDoctor } from './key-sign-ins.ts';
-import { type Finding, runCheck, withDuration } from './look.ts';
+import { checkIssuers } from './issuers.ts';
+import { signInAsDoctor } from './key-sign-ins.ts';
+import { type DoctorFinding, runCheck, withDuration } from './look.ts';
 import { isNats } from './parts.ts';
-import { examineSealing } from './plain-masters.ts';
-import { examineProtector } from './root-key/examine.ts';
-import { plainKeysOf } from './root-key/protect.ts';
-import { findApi, listApi } from './servers/http.ts';
-import { checkNatsVersion, checkStoring, copiesOf, listAllStreams } from './servers/nats.ts';
-import { examineOutsideMongodb } from './servers/outside-mongodb.ts';
-import { probe } from './servers/probe.ts';
+import { checkSealing } from './plain-masters.ts';
+import { checkProtector } from './root-key/examine.ts';
+import { listLeftoverPlainKeys } from './root-key/protect.ts';
+import { fetchAllPages, findApiUrl } from './servers/http.ts';
+import { checkNatsStorage, checkNatsVersion, listAllStreams, listCurrentReplicas } from './servers/nats.ts';
+import { checkExternalMongodb } from './servers/outside-mongodb.ts';
+import { probeInstance } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
-import { messageOf } from './text.ts';
+import { getErrorMessage } from './text.ts';
 import { checkTokenLifetimes, type ListedToken } from './token-cap.ts';
 
 type Master = { id: string; token_ids: string[] };
@@ -47,12 +47,12 @@ const TOKEN_WARNING_DAYS = HEALTH_CHECKS.token.limits.doctorMs / DAY_MS;
 const MAX_FILL_PERCENT = 100 * HEALTH_CHECKS.stream.limits.doctorShare;
 
 /** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
-export async function examine(originalSite: Installation, timeoutMs: number): Promise<Finding[]> {
+export async function runDoctor(originalSite: Installation, timeoutMs: number): Promise<DoctorFinding[]> {
   const { secrets } = originalSite;
-  if (isRetiring(originalSite)) doctorKeyOf(secrets);
+  if (isBootstrapTokenRetired(originalSite)) ensureDoctorKey(secrets);
   else secrets.adminToken();
   const site = { ...originalSite, timeoutMs, missing: await findMissingHosts(originalSite) };
-  const runners = reachable(site, hostsOf(site, 'hook-runner'));
+  const runners = filterReachable(site, listHosts(site, 'hook-runner'));
   const readLocalCertificates = () =>
     readdirSync(secrets.path(''))
       .filter((name) => name.endsWith('.crt'))
@@ -64,22 +64,22 @@ export async function examine(originalSite: Installation, timeoutMs: number): Pr
       ok: false,
       detail: `unreachable (${reason}): bring it back, or see docs/operate/install.md#replace-a-lost-host`,
     })),
-    examinePaths(site),
-    ...instancesOf(site).map((instance) => checkProcess(site, instance, timeoutMs)),
+    checkConnectivity(site),
+    ...listInstances(site).map((instance) => checkProcess(site, instance, timeoutMs)),
     checkStreams(site, streams),
-    runCheck('storage of nats', () => checkStoring(site)),
+    runCheck('storage of nats', () => checkNatsStorage(site)),
     checkAccess(site),
-    examineOutsideMongodb(site),
-    examineSealing(site),
-    examineStandbys(site),
+    checkExternalMongodb(site),
+    checkSealing(site),
+    checkStandbys(site),
     runners.length > 1 && !site.description.kubernetes
       ? runCheck('hooks', () => compareHooks(site, runners))
       : [],
-    ...reachable(site, site.hosts).flatMap((host) => [
+    ...filterReachable(site, site.hosts).flatMap((host) => [
       runCheck(`clock of ${host}`, () => checkClock(site, host)),
       runCheck(`disk of ${host}`, () => checkDisk(site, host)),
-      runCheck(`rights on ${host}`, () => checkRights(site, host)),
-      examineSwap(site, host),
+      runCheck(`rights on ${host}`, () => checkFilePermissions(site, host)),
+      checkSwap(site, host),
       runCheck(`certificates on ${host}`, async () =>
         checkCertificates(await readHostCertificates(site, host), CERTIFICATE_WARNING_DAYS),
       ),
@@ -88,18 +88,22 @@ export async function examine(originalSite: Installation, timeoutMs: number): Pr
       ? runCheck('certificates', () => checkCertificates(readLocalCertificates(), CERTIFICATE_WARNING_DAYS))
       : [],
     checkBackups(site, streams),
-    examinePlainKeys(site),
-    examineProtector(site),
+    checkPlainKeys(site),
+    checkProtector(site),
   ]);
   return findings.flat();
 }
 
-async function checkProcess(site: Installation, instance: Instance, timeoutMs: number): Promise<Finding[]> {
+async function checkProcess(
+  site: Installation,
+  instance: Instance,
+  timeoutMs: number,
+): Promise<DoctorFinding[]> {
   const { part, host } = instance;
-  const check = `${nameOf(instance)} on ${host}`;
+  const check = `${getInstanceName(instance)} on ${host}`;
   if (site.missing.has(host)) return [{ check, ok: false, detail: 'its host is unreachable' }];
   const startMs = performance.now();
-  const probeFinding = await runCheck(check, () => probe(site, instance));
+  const probeFinding = await runCheck(check, () => probeInstance(site, instance));
   const finding = withDuration(probeFinding, performance.now() - startMs, timeoutMs);
   if (!finding.ok && !site.description.kubernetes)
     return [{ ...finding, detail: `${finding.detail}. ${await describeProcessState(site, instance)}` }];
@@ -118,7 +122,10 @@ async function describeProcessState(site: Installation, instance: Instance): Pro
   return `${isUp ? '' : 'It is not running, so start it with "colonnade deploy apply". '}Its log: ${log}`;
 }
 
-async function checkStreams(site: Installation, streamsPromise: Promise<StreamInfo[]>): Promise<Finding[]> {
+async function checkStreams(
+  site: Installation,
+  streamsPromise: Promise<StreamInfo[]>,
+): Promise<DoctorFinding[]> {
   try {
     const streams = await streamsPromise;
     return await Promise.all(
@@ -129,42 +136,42 @@ async function checkStreams(site: Installation, streamsPromise: Promise<StreamIn
       {
         check: 'streams',
         ok: false,
-        detail: `cannot be listed from here (${messageOf(error)}). Check that a majority of the NATS servers are running`,
+        detail: `cannot be listed from here (${getErrorMessage(error)}). Check that a majority of the NATS servers are running`,
       },
     ];
   }
 }
 
 export function checkStream(site: Installation, stream: StreamInfo): string {
-  const [copies, expectedCopies] = [copiesOf(site, stream).length, hostsOf(site, 'nats').length];
+  const [copies, expectedCopies] = [listCurrentReplicas(site, stream).length, listHosts(site, 'nats').length];
   const fill = { name: stream.config.name, bytes: stream.state.bytes, maxBytes: stream.config.max_bytes };
   const percent = Math.round((100 * fill.bytes) / fill.maxBytes);
-  const text = `${copies} of ${quantity(expectedCopies, 'copy', 'copies')}${fill.maxBytes > 0 ? `, ${percent} % full` : ''}`;
+  const text = `${copies} of ${formatQuantity(expectedCopies, 'copy', 'copies')}${fill.maxBytes > 0 ? `, ${percent} % full` : ''}`;
   if (copies < expectedCopies) throw new Error(text);
-  const problem = judgeFill([fill], undefined)[0]?.problem;
+  const problem = checkStreamUsage([fill], undefined)[0]?.problem;
   if (problem && percent > MAX_FILL_PERCENT) throw new Error(`${text}. ${problem.detail}`);
   return text;
 }
 
-async function checkAccess(site: Installation): Promise<Finding[]> {
+async function checkAccess(site: Installation): Promise<DoctorFinding[]> {
   const api = site.description.kubernetes
-    ? `http://${addressesOf(site, 'pillar-api')[0]}`
-    : await findApi(site);
-  const signedInSite = asDoctor(site, api);
-  const masters = signedInSite.then((doctor) => listApi<Master>(doctor, `${api}/masters`));
-  const issuers = examineIssuers(site, api, signedInSite);
-  const bridgeKeys = examineBridgeKeys(api, signedInSite);
+    ? `http://${listAddresses(site, 'pillar-api')[0]}`
+    : await findApiUrl(site);
+  const signedInSite = signInAsDoctor(site, api);
+  const masters = signedInSite.then((doctor) => fetchAllPages<Master>(doctor, `${api}/masters`));
+  const issuers = checkIssuers(site, api, signedInSite);
+  const bridgeKeys = checkBridgeKeys(api, signedInSite);
   const problems = listHealthProblems(api, signedInSite);
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
-    ...reachable(site, hostsOf(site, 'redis')).map((host) =>
+    ...filterReachable(site, listHosts(site, 'redis')).map((host) =>
       runCheck(`Redis users on ${host}`, async () =>
         checkRedisUsers(site, await masters, await listRedisUsers(site, host)),
       ),
     ),
     runCheck('tokens', async () => {
       const registered = await masters;
-      tokens = await listApi<ListedToken>(await signedInSite, `${api}/tokens`);
+      tokens = await fetchAllPages<ListedToken>(await signedInSite, `${api}/tokens`);
       return checkTokens(site, registered, tokens);
     }),
   ]);
@@ -220,9 +227,9 @@ function checkTokens(
 }
 
 /** Warns if a protected root key still has a plain copy in `secrets`. */
-export function examinePlainKeys(site: Installation): Finding[] {
+export function checkPlainKeys(site: Installation): DoctorFinding[] {
   const command = site.description.kubernetes ? 'files DIR --delete-plain-key' : 'apply';
-  return plainKeysOf(site).map((name) => ({
+  return listLeftoverPlainKeys(site).map((name) => ({
     check: 'root key',
     ok: true,
     warning: true,
@@ -234,19 +241,22 @@ export function examinePlainKeys(site: Installation): Finding[] {
 async function checkBackups(
   { secrets }: Installation,
   streamsPromise: Promise<StreamInfo[]>,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const streams = await streamsPromise.catch(() => []);
   const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));
-  const checkAge = (check: string, file: string, command: string): Finding => {
+  const checkAge = (check: string, file: string, command: string): DoctorFinding => {
     const lastBackupAt = secrets.find(file);
     const sinceMs = lastBackupAt ? Date.parse(lastBackupAt) : installedMs;
     const days = Math.max(0, Math.floor((Date.now() - sinceMs) / DAY_MS));
-    const ok = judgeBackup({ exists: Boolean(lastBackupAt), sinceMs })[0]?.problem === undefined;
+    const ok = checkBackupAge({ exists: Boolean(lastBackupAt), sinceMs })[0]?.problem === undefined;
     const summary = lastBackupAt
-      ? `the last one is from ${lastBackupAt}, ${quantity(days, 'day')} old`
+      ? `the last one is from ${lastBackupAt}, ${formatQuantity(days, 'day')} old`
       : 'none yet';
     if (ok && lastBackupAt) return { check, ok, detail: summary };
     return { check, ok, warning: ok, detail: `${summary}: run "colonnade backup ${command}"` };
   };
-  return [checkAge('backup', LAST_BACKUP, 'create'), checkAge('proven backup', LAST_PROVEN, 'drill')];
+  return [
+    checkAge('backup', LAST_BACKUP_FILE, 'create'),
+    checkAge('proven backup', LAST_PROVEN_BACKUP_FILE, 'drill'),
+  ];
 }

@@ -4,21 +4,21 @@ import { X509Certificate } from 'node:crypto';
 import { globSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
 import { splitCertificates } from '@colonnade/service-kit/vitals';
-import { isOwnAuthority } from './certificates.ts';
-import { type Credential, isAuthority } from './credentials.ts';
-import type { Secrets } from './secrets.ts';
+import { isGeneratedCa } from './certificates.ts';
+import { type InstalledCredential, isCaFile } from './credentials.ts';
+import type { SecretsFolder } from './secrets.ts';
 
-export const isAuthorityCertificate = (name: string): boolean => isAuthority(name) && name.endsWith('.crt');
+export const isCaCertificateFile = (name: string): boolean => isCaFile(name) && name.endsWith('.crt');
 
 /** The replaced CAs in a file such as `ca.crt`. Those that the operator added may still be needed, so they don't count. */
-export const listFormerAuthorities = (secrets: Secrets, file: string): string[] =>
+export const listPreviousCas = (secrets: SecretsFolder, file: string): string[] =>
   splitCertificates(secrets.find(file) ?? '')
     .slice(1)
-    .filter(isOwnAuthority);
+    .filter(isGeneratedCa);
 
 /** The names of the certificates that those CAs issued. */
-export function listIssuedByFormer(secrets: Secrets, file: string): string[] {
-  const previousCas = listFormerAuthorities(secrets, file).map((pem) => new X509Certificate(pem));
+export function listIssuedByPreviousCas(secrets: SecretsFolder, file: string): string[] {
+  const previousCas = listPreviousCas(secrets, file).map((pem) => new X509Certificate(pem));
   return globSync('*.crt', { cwd: secrets.path('') }).filter((name) => {
     const [leaf] = splitCertificates(secrets.get(name)).map((pem) => new X509Certificate(pem));
     return leaf?.ca === false && previousCas.some((ca) => leaf.checkIssued(ca));
@@ -26,11 +26,11 @@ export function listIssuedByFormer(secrets: Secrets, file: string): string[] {
 }
 
 /** Removes the certificates of replaced CAs so that they are reissued or, if there are none, removes those CAs. */
-export function retireFormerAuthorities(secrets: Secrets, file: string): void {
-  const issuedFiles = listIssuedByFormer(secrets, file);
+export function retirePreviousCas(secrets: SecretsFolder, file: string): void {
+  const issuedFiles = listIssuedByPreviousCas(secrets, file);
   for (const name of issuedFiles) secrets.remove(name);
   if (issuedFiles.length > 0) return;
-  const previousCas = listFormerAuthorities(secrets, file);
+  const previousCas = listPreviousCas(secrets, file);
   const remainingCas = splitCertificates(secrets.get(file)).filter(
     (pem, index) => index === 0 || !previousCas.includes(pem),
   );
@@ -39,11 +39,11 @@ export function retireFormerAuthorities(secrets: Secrets, file: string): void {
 
 /** @throws ColonnadeError `misconfigured` if the hosts have not completed the previous step */
 export function requireLastStepApplied(
-  secrets: Secrets,
+  secrets: SecretsFolder,
   renewed: readonly string[],
-  credentials: readonly Credential[],
+  credentials: readonly InstalledCredential[],
 ): void {
-  if (!renewed.some(isAuthorityCertificate)) return;
+  if (!renewed.some(isCaCertificateFile)) return;
   const outdatedCredential = credentials.find(
     ({ name, fits }) => name.endsWith('.crt') && !fits(secrets.find(name) ?? ''),
   );
@@ -55,10 +55,10 @@ export function requireLastStepApplied(
 }
 
 /** Returns the next step for each CA that this run has worked on. */
-export function adviseOnFormerAuthorities(secrets: Secrets, renewed: readonly string[]): string[] {
-  return renewed.filter(isAuthority).flatMap((name) => {
+export function adviseOnCaRotation(secrets: SecretsFolder, renewed: readonly string[]): string[] {
+  return renewed.filter(isCaFile).flatMap((name) => {
     const file = name.replace(/key$/u, 'crt');
-    if (listFormerAuthorities(secrets, file).length === 0) return [];
+    if (listPreviousCas(secrets, file).length === 0) return [];
     if (name === file) return `To stop trusting the old CA, apply with --renew ${file} once more.`;
     return `Once everything trusts the new ${file}, apply with --renew ${file} to reissue the certificates.`;
   });

@@ -1,8 +1,8 @@
-import { describeProblem, type HealthReport } from '@colonnade/contracts';
+import { describeHealthProblem, type HealthReport } from '@colonnade/contracts';
 import type { Installation } from './installation.ts';
-import type { Finding } from './look.ts';
+import type { DoctorFinding } from './look.ts';
 import { callApi } from './servers/http.ts';
-import { messageOf } from './text.ts';
+import { getErrorMessage } from './text.ts';
 
 /**
  * Repeats the report of `colonnade health` as warnings, so that it does not change doctor's exit code.
@@ -11,13 +11,13 @@ import { messageOf } from './text.ts';
 export async function listHealthProblems(
   api: string,
   signedInSite: Promise<Installation>,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   const details = await signedInSite
     .then((doctor) => callApi<HealthReport>(doctor, `${api}/health`))
     .then(({ problems, warnings = [] }) => [
-      ...problems.map((problem) => `${problem.urgency}: ${describeProblem(problem)}`),
+      ...problems.map((problem) => `${problem.urgency}: ${describeHealthProblem(problem)}`),
       ...warnings,
     ])
-    .catch((error: unknown) => [`unknown, because pillar-api gave no report: ${messageOf(error)}`]);
+    .catch((error: unknown) => [`unknown, because pillar-api gave no report: ${getErrorMessage(error)}`]);
   return details.map((detail) => ({ check: 'health', ok: true, warning: true, detail }));
 }

@@ -1,20 +1,20 @@
 import path from 'node:path';
-import { type Description, readDescription } from './description.ts';
+import { type DeployConfig, readDeployConfig } from './description.ts';
 import {
-  EVENTS,
+  EVENTS_WORKLOAD,
   isService,
   PARTS,
   type Part,
   type Ports,
-  PROGRAMS,
-  partOf,
-  portsOf,
+  resolvePorts,
+  SERVER_PROGRAMS,
   STATE_ROOT,
+  toPart,
   type Workload,
 } from './parts.ts';
-import { extraPortOf, spread } from './placement.ts';
-import { openSecrets, type Secrets } from './secrets.ts';
-import type { Pin } from './shipped/pins.ts';
+import { assignHosts, getExtraInstancePort } from './placement.ts';
+import { openSecrets, type SecretsFolder } from './secrets.ts';
+import type { PinnedProgram } from './shipped/pins.ts';
 
 /** The context that the calling command provides. */
 type CallerContext = {
@@ -34,10 +34,10 @@ type CallerContext = {
 
 /** A parsed colonnade.yaml, its secrets, and the values derived from them. */
 export type Installation = CallerContext & {
-  description: Description;
+  description: DeployConfig;
   /** The folder that contains colonnade.yaml. */
   dir: string;
-  secrets: Secrets;
+  secrets: SecretsFolder;
   /** The root keys decrypted so far, keyed by their names in `secrets`. They are never written to disk. */
   openedKeys: Map<string, string>;
   /** Empty with Kubernetes. */
@@ -45,7 +45,7 @@ export type Installation = CallerContext & {
   ports: Ports;
   /** The results of `checkHosts` for each host. Empty for commands that do not contact the hosts. */
   facts: Map<string, HostFacts>;
-  /** The unreachable hosts that this command skips, each with ssh's error. Filled by `noteMissingHosts`. */
+  /** The unreachable hosts that this command skips, each with ssh's error. Filled by `recordMissingHosts`. */
   missing: Map<string, string>;
   /** Whether there are three of each server. A single host and the small size in Kubernetes have one. */
   isCluster: boolean;
@@ -71,7 +71,7 @@ export type HostFacts = {
   /** For each image that could not be pulled, the one that the host uses instead. */
   keptImages?: Readonly<Record<string, string>>;
   /** The programs that `deploy` supplies because the host lacks its own. */
-  shipped?: readonly (Pin & { isUnpacked: boolean })[];
+  shipped?: readonly (PinnedProgram & { isUnpacked: boolean })[];
 };
 
 /** One process of a part. With Kubernetes, `host` is the name of a pod or a Service. */
@@ -86,13 +86,14 @@ export type Instance = {
 };
 
 /** The name of a process on its host, as in its unit or container. */
-export const nameOf = ({ part, copy }: Omit<Instance, 'host'>): string =>
-  copy === undefined ? part : `${extraNameOf(part)}-${copy}`;
+export const getInstanceName = ({ part, copy }: Omit<Instance, 'host'>): string =>
+  copy === undefined ? part : `${getExtraInstancePrefix(part)}-${copy}`;
 
-export const extraNameOf = (part: Part): Workload => (part === 'pillar-api' ? EVENTS : part);
+export const getExtraInstancePrefix = (part: Part): Workload =>
+  part === 'pillar-api' ? EVENTS_WORKLOAD : part;
 
 export const isSameInstance = (a: Instance, b: Instance): boolean =>
-  a.host === b.host && nameOf(a) === nameOf(b);
+  a.host === b.host && getInstanceName(a) === getInstanceName(b);
 
 /**
  * Reads colonnade.yaml without writing anything.
@@ -102,8 +103,8 @@ export function openInstallation(
   file: string,
   caller: CallerContext & { createSecrets: boolean },
 ): Installation {
-  const config = readDescription(file);
-  const ports = portsOf(config.ports);
+  const config = readDeployConfig(file);
+  const ports = resolvePorts(config.ports);
   const { hosts = [], url = `https://${hosts[0]}:${ports.proxy}` } = config;
   const dir = path.dirname(path.resolve(file));
   const secrets = openSecrets(path.join(dir, 'secrets'), caller.createSecrets, config.kubernetes);
@@ -125,7 +126,7 @@ export function openInstallation(
 /** Pods cannot share a SQLite file, so Kubernetes uses MongoDB at every size. */
 export const usesSqlite = ({ hosts }: Installation): boolean => hosts.length === 1;
 
-export const isRetiring = ({ description }: Installation): boolean =>
+export const isBootstrapTokenRetired = ({ description }: Installation): boolean =>
   description.sign_in?.retire_bootstrap_token === true;
 
 /** By default, stateless parts run on every host. */
@@ -146,7 +147,7 @@ function getPlacement({ description, hosts, isCluster }: Installation, part: Par
     const service = `${part}.${description.kubernetes}.svc`;
     return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
   }
-  if (configured !== undefined) return spread(configured, hosts);
+  if (configured !== undefined) return assignHosts(configured, hosts);
   if (!isCluster) return part === 'mongodb' ? [] : hosts;
   return isStateless(part) ? hosts : hosts.slice(0, length);
 }
@@ -155,87 +156,91 @@ function getEventsPlacement({
   description: { kubernetes, instances },
   hosts,
 }: Installation): readonly string[] {
-  return kubernetes ? [`${EVENTS}.${kubernetes}.svc`] : spread(instances?.events ?? [], hosts);
+  return kubernetes ? [`${EVENTS_WORKLOAD}.${kubernetes}.svc`] : assignHosts(instances?.events ?? [], hosts);
 }
 
 /** The distinct hosts that run a part, not counting the processes for events. */
-export const hostsOf = (site: Installation, part: Part): readonly string[] => [
+export const listHosts = (site: Installation, part: Part): readonly string[] => [
   ...new Set(getPlacement(site, part)),
 ];
 
 /** The fewest pods that a service has in Kubernetes. An autoscaler may add more. */
-export function minimumOf(site: Installation, workload: Workload): number {
+export function getMinReplicas(site: Installation, workload: Workload): number {
   const { instances = {} } = site.description;
-  if (workload === EVENTS) return Number(instances.events);
+  if (workload === EVENTS_WORKLOAD) return Number(instances.events);
   return isStateless(workload)
     ? Number((isService(workload) && instances[workload]) || (site.isCluster ? 2 : 1))
-    : hostsOf(site, workload).length;
+    : listHosts(site, workload).length;
 }
 
-export const separatesEvents = ({ description }: Installation): boolean =>
+export const hasEventsWorkload = ({ description }: Installation): boolean =>
   description.instances?.events !== undefined;
 
 /** Adds the workload for events, if there is one, after pillar-api. */
-export const workloadsOf = <Name extends string>(
+export const listWorkloads = <Name extends string>(
   site: Installation,
   names: readonly Name[],
-): (Name | typeof EVENTS)[] =>
-  names.flatMap((name) => (name === 'pillar-api' && separatesEvents(site) ? [name, EVENTS] : [name]));
+): (Name | typeof EVENTS_WORKLOAD)[] =>
+  names.flatMap((name) =>
+    name === 'pillar-api' && hasEventsWorkload(site) ? [name, EVENTS_WORKLOAD] : [name],
+  );
 
 /** The host name or IP address in `url`, in the form that certificates use. */
-export const publicNameOf = ({ url }: Installation): string => new URL(url).hostname.replace(/^\[|\]$/gu, '');
+export const getPublicHostname = ({ url }: Installation): string =>
+  new URL(url).hostname.replace(/^\[|\]$/gu, '');
 
-export const portOf = ({ ports, description }: Installation, { part, copy }: Instance): number =>
-  copy === undefined || description.kubernetes ? ports[part] : extraPortOf(ports, part, copy);
+export const getInstancePort = ({ ports, description }: Installation, { part, copy }: Instance): number =>
+  copy === undefined || description.kubernetes ? ports[part] : getExtraInstancePort(ports, part, copy);
 
 /** The settings that distinguish an extra process on a host from the others that share its files. */
-export function ownVariablesOf(site: Installation, instance: Instance): Record<string, string> {
+export function getInstanceEnv(site: Installation, instance: Instance): Record<string, string> {
   if (instance.copy === undefined) return {};
-  const port = String(portOf(site, instance));
+  const port = String(getInstancePort(site, instance));
   return instance.part === 'pillar-api' ? { API_ROLE: 'events', HTTP_PORT: port } : { OPS_PORT: port };
 }
 
 /** `host:port` of each process of a part. */
-export const addressesOf = (site: Installation, part: Part): string[] =>
-  instancesOf(site, [part]).map((instance) => `${instance.host}:${portOf(site, instance)}`);
+export const listAddresses = (site: Installation, part: Part): string[] =>
+  listInstances(site, [part]).map((instance) => `${instance.host}:${getInstancePort(site, instance)}`);
 
 /** Lists every process of the given parts, in order. */
-export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
-  workloadsOf(site, parts).flatMap((workload) =>
-    (workload === EVENTS ? getEventsPlacement(site) : getPlacement(site, workload)).map(
+export const listInstances = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
+  listWorkloads(site, parts).flatMap((workload) =>
+    (workload === EVENTS_WORKLOAD ? getEventsPlacement(site) : getPlacement(site, workload)).map(
       (host, index, hosts) => {
         const copy = hosts.slice(0, index + 1).filter((other) => other === host).length;
-        return { part: partOf(workload), host, ...((copy > 1 || workload === EVENTS) && { copy }) };
+        return { part: toPart(workload), host, ...((copy > 1 || workload === EVENTS_WORKLOAD) && { copy }) };
       },
     ),
   );
 
 /** Filters out unreachable hosts, or their processes. Configuration files still name every host. */
-export const reachable = <T extends string | { host: string }>(
+export const filterReachable = <T extends string | { host: string }>(
   site: Installation,
   targets: readonly T[],
 ): T[] => targets.filter((target) => !site.missing.has(typeof target === 'string' ? target : target.host));
 
-export const partsOn = (site: Installation, host: string): Part[] =>
-  PARTS.filter((part) => instancesOf(site, [part]).some((instance) => instance.host === host));
+export const listPartsOnHost = (site: Installation, host: string): Part[] =>
+  PARTS.filter((part) => listInstances(site, [part]).some((instance) => instance.host === host));
 
 /**
  * The part whose account and state folder this part uses. A merger shares pillar-api's, because even SQLite readers
  * write to the database's folder.
  */
-export const accountOf = (site: Installation, part: Part): Part =>
+export const getAccount = (site: Installation, part: Part): Part =>
   part === 'pillar-merger' && usesSqlite(site) ? 'pillar-api' : part;
 
 /** The only folder that a part can write to. */
-export const stateDir = (site: Installation, part: Part): string => `${STATE_ROOT}/${accountOf(site, part)}`;
+export const getStateDir = (site: Installation, part: Part): string =>
+  `${STATE_ROOT}/${getAccount(site, part)}`;
 
-export const imageOf = ({ description }: Installation, part: Part): string | undefined =>
-  isService(part) ? description.image : (description.images[part] ?? PROGRAMS[part].image);
+export const getImage = ({ description }: Installation, part: Part): string | undefined =>
+  isService(part) ? description.image : (description.images[part] ?? SERVER_PROGRAMS[part].image);
 
 /**
  * Whether a part is stopped with SIGKILL. During a graceful shutdown, nats-server 2.15 can acknowledge an audit record
  * and then drop it. A kill loses nothing, because each record is synced first. Cluster members still shut down
  * gracefully, to hand over their streams.
  */
-export const stopsByKill = ({ isCluster }: Installation, part: Part): boolean =>
+export const shouldStopWithSigkill = ({ isCluster }: Installation, part: Part): boolean =>
   part === 'nats' && !isCluster;

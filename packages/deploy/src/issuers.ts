@@ -1,22 +1,27 @@
 // Checks the sign-in issuers from the services' side, because their network, proxy and CAs differ from the operator's.
-import { ColonnadeError, describeIssuerFaults, type HealthReport, ISSUER_ADVICE } from '@colonnade/contracts';
-import { issuersOf } from '@colonnade/identity';
-import { bundleOf } from '@colonnade/service-kit/programs';
-import { serviceFiles } from './config/services.ts';
-import { readHostSettings } from './config/sign-in.ts';
+import {
+  ColonnadeError,
+  describeIssuerFailures,
+  type HealthReport,
+  ISSUER_ADVICE,
+} from '@colonnade/contracts';
+import { listIssuers } from '@colonnade/identity';
+import { getBundlePath } from '@colonnade/service-kit/programs';
+import { buildServiceFiles } from './config/services.ts';
+import { parseSignInFile } from './config/sign-in.ts';
 import { runTrial } from './hosts/install.ts';
-import type { Installed } from './hosts/installed.ts';
+import type { InstalledInstance } from './hosts/installed.ts';
 import { markNewHosts } from './hosts/prepare.ts';
 import { type Release, uploadRelease } from './hosts/release.ts';
-import { hostsOf, type Installation, reachable } from './installation.ts';
-import { type Finding, runCheck } from './look.ts';
+import { filterReachable, type Installation, listHosts } from './installation.ts';
+import { type DoctorFinding, runCheck } from './look.ts';
 import { callApi } from './servers/http.ts';
-import { messageOf, quote } from './text.ts';
+import { getErrorMessage, shellQuote } from './text.ts';
 
 /** Lists the issuers in colonnade.yaml that no host has yet. */
-export function newIssuersOf(site: Installation, installed: readonly Installed[]): string[] {
-  const installedIssuers = installed.flatMap(({ files }) => issuersOf(readHostSettings(files['sign-in'])));
-  return issuersOf(site.description.sign_in).filter((issuer) => !installedIssuers.includes(issuer));
+export function listNewIssuers(site: Installation, installed: readonly InstalledInstance[]): string[] {
+  const installedIssuers = installed.flatMap(({ files }) => listIssuers(parseSignInFile(files['sign-in'])));
+  return listIssuers(site.description.sign_in).filter((issuer) => !installedIssuers.includes(issuer));
 }
 
 /**
@@ -24,23 +29,25 @@ export function newIssuersOf(site: Installation, installed: readonly Installed[]
  * installed is skipped, so that its outage cannot block a repair.
  * @throws ColonnadeError `misconfigured` for the first process that cannot use one
  */
-export async function tryNewIssuers(
+export async function verifyNewIssuers(
   site: Installation,
   release: Release,
-  installed: readonly Installed[],
+  installed: readonly InstalledInstance[],
 ): Promise<void> {
-  const newIssuers = newIssuersOf(site, installed);
+  const newIssuers = listNewIssuers(site, installed);
   if (newIssuers.length === 0) return;
   await markNewHosts(site);
   await uploadRelease(site, release);
-  const script = `exec node ${bundleOf('provision')} try-issuer ${newIssuers.map(quote).join(' ')}\n`;
+  const script = `exec node ${getBundlePath('provision')} try-issuer ${newIssuers.map(shellQuote).join(' ')}\n`;
   for (const part of ['pillar-api', 'crypto-kms'] as const) {
-    for (const host of reachable(site, hostsOf(site, part))) {
-      await runTrial(site, { part, host }, release, serviceFiles(site, part, host, script)).catch((cause) => {
-        site.signal.throwIfAborted();
-        const reason = `${part} cannot use the new issuer. ${messageOf(cause)}. ${ISSUER_ADVICE}`;
-        throw new ColonnadeError('misconfigured', `nothing was restarted: ${reason}`, { cause });
-      });
+    for (const host of filterReachable(site, listHosts(site, part))) {
+      await runTrial(site, { part, host }, release, buildServiceFiles(site, part, host, script)).catch(
+        (cause) => {
+          site.signal.throwIfAborted();
+          const reason = `${part} cannot use the new issuer. ${getErrorMessage(cause)}. ${ISSUER_ADVICE}`;
+          throw new ColonnadeError('misconfigured', `nothing was restarted: ${reason}`, { cause });
+        },
+      );
       site.say(`${host}: ${part} can use ${newIssuers.join(', ')}`);
     }
   }
@@ -50,11 +57,11 @@ export async function tryNewIssuers(
  * Reports what the running services last found when they checked each issuer in colonnade.yaml.
  * @param signedInSite the installation with a token for the API
  */
-export async function examineIssuers(
+export async function checkIssuers(
   site: Installation,
   api: string,
   signedInSite: Promise<Installation>,
-): Promise<Finding[]> {
+): Promise<DoctorFinding[]> {
   let report: Promise<HealthReport> | undefined;
   const checkIssuer = (issuer: string) =>
     runCheck(`issuer ${issuer}`, async () => {
@@ -65,8 +72,8 @@ export async function examineIssuers(
       if (states.length === 0)
         throw new Error('no running service has checked it: apply colonnade.yaml, or try again in a moment');
       const failing = states.filter(({ fault }) => fault !== null);
-      if (failing.length > 0) throw new Error(`${describeIssuerFaults(failing)}. ${ISSUER_ADVICE}`);
+      if (failing.length > 0) throw new Error(`${describeIssuerFailures(failing)}. ${ISSUER_ADVICE}`);
       return `${[...new Set(states.map(({ service }) => service))].sort().join(' and ')} can read its keys`;
     });
-  return await Promise.all(issuersOf(site.description.sign_in).map(checkIssuer));
+  return await Promise.all(listIssuers(site.description.sign_in).map(checkIssuer));
 }

@@ -2,7 +2,7 @@
 import { existsSync, globSync } from 'node:fs';
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
-import { isAuthority } from './credentials.ts';
+import { isCaFile } from './credentials.ts';
 import type { Installation } from './installation.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
 import { findKeyId, hasRootKey, isRotationRequested } from './root-key/keys.ts';
@@ -11,17 +11,18 @@ import { findKeyId, hasRootKey, isRotationRequested } from './root-key/keys.ts';
 const USED_SECRETS_FILE = '.used';
 
 /** Holds the ID of a new root key until a run has written files with it. */
-export const UNUSED_KEY = '.unused-root-key-id';
+export const UNUSED_KEY_ID_FILE = '.unused-root-key-id';
 
 /** Whether `deploy files` has created the root key, but has not succeeded since. */
-export const isKeyUnused = (site: Installation): boolean =>
-  site.secrets.has(UNUSED_KEY) && site.secrets.get(UNUSED_KEY) === findKeyId(site, 'root-key');
+export const isRootKeyUnused = (site: Installation): boolean =>
+  site.secrets.has(UNUSED_KEY_ID_FILE) &&
+  site.secrets.get(UNUSED_KEY_ID_FILE) === findKeyId(site, 'root-key');
 
 /**
  * @param wasWritten whether an earlier run wrote the target folder
  * @throws ColonnadeError `misconfigured` if the installation's root key is missing from the folder
  */
-export function requireKeptRootKey(site: Installation, wasWritten: boolean): void {
+export function assertRootKeyNotLost(site: Installation, wasWritten: boolean): void {
   const { secrets } = site;
   // If the previous run already had an old key, a missing root key was lost rather than renamed for a rotation.
   const hadOldKey = secrets.find(USED_SECRETS_FILE)?.split('\n').includes('old-root-key.id');
@@ -41,7 +42,7 @@ export function requireKeptRootKey(site: Installation, wasWritten: boolean): voi
  * Runs `generate`, which creates missing secrets.
  * @throws ColonnadeError `misconfigured` if that would replace a secret that was lost
  */
-export function withKeptSecrets<T>(site: Installation, renewed: readonly string[], generate: () => T): T {
+export function withSecretTracking<T>(site: Installation, renewed: readonly string[], generate: () => T): T {
   const { secrets, say } = site;
   const listSecrets = () => globSync('*', { cwd: secrets.path('') });
   const used = secrets.find(USED_SECRETS_FILE)?.split('\n');
@@ -54,7 +55,7 @@ export function withKeptSecrets<T>(site: Installation, renewed: readonly string[
   const result = generate();
   const created = listSecrets().filter((name) => !before.includes(name));
   const replaced = created.filter(
-    (name) => lost.includes(name) && (isAuthority(name) || !name.endsWith('.crt')),
+    (name) => lost.includes(name) && (isCaFile(name) || !name.endsWith('.crt')),
   );
   if (replaced.length > 0) {
     for (const name of created) secrets.remove(name);
@@ -64,7 +65,7 @@ export function withKeptSecrets<T>(site: Installation, renewed: readonly string[
     );
   }
   // This folder was created by an earlier release or by `apply`.
-  if (used === undefined && before.includes('redis-merger') && created.length > 0 && !isKeyUnused(site))
+  if (used === undefined && before.includes('redis-merger') && created.length > 0 && !isRootKeyUnused(site))
     say(
       `warning: these secrets are new: ${created.join(', ')}. If the installation already has its own, do not use these files`,
     );

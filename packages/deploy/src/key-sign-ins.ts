@@ -1,15 +1,15 @@
 // Sign-ins with the doctor key and the root key, which need neither a bootstrap token nor the issuer.
 import { ColonnadeError, DOCTOR_RULE, ROOT_KEY_RULE, type zTokenCreated } from '@colonnade/contracts';
-import { proveKey } from '@colonnade/identity';
+import { createKeyProof } from '@colonnade/identity';
 import type { z } from 'zod';
-import { doctorKeyOf } from './config/sign-in.ts';
-import { type Installation, isRetiring } from './installation.ts';
-import { openRootKeys } from './root-key/keys.ts';
-import { callApi, findApi } from './servers/http.ts';
-import { messageOf } from './text.ts';
+import { ensureDoctorKey } from './config/sign-in.ts';
+import { type Installation, isBootstrapTokenRetired } from './installation.ts';
+import { loadRootKeys } from './root-key/keys.ts';
+import { callApi, findApiUrl } from './servers/http.ts';
+import { getErrorMessage } from './text.ts';
 
 async function signIn(site: Installation, api: string, rule: string, secret: Uint8Array) {
-  const body = { ci: rule, token: await proveKey(secret, rule, site.url) };
+  const body = { ci: rule, token: await createKeyProof(secret, rule, site.url) };
   return await callApi<z.infer<typeof zTokenCreated>>({ ...site, apiToken: null }, `${api}/sign-in`, body);
 }
 
@@ -17,10 +17,10 @@ async function signIn(site: Installation, api: string, rule: string, secret: Uin
  * Returns the installation with a token for unattended, read-only calls.
  * @throws ColonnadeError from the API, `misconfigured`, `unavailable`
  */
-export async function asDoctor(site: Installation, api: string): Promise<Installation> {
-  if (!isRetiring(site)) return site;
-  const { token } = await signIn(site, api, DOCTOR_RULE, doctorKeyOf(site.secrets)).catch((error) => {
-    throw new ColonnadeError('unavailable', `cannot sign in with doctor-key: ${messageOf(error)}`);
+export async function signInAsDoctor(site: Installation, api: string): Promise<Installation> {
+  if (!isBootstrapTokenRetired(site)) return site;
+  const { token } = await signIn(site, api, DOCTOR_RULE, ensureDoctorKey(site.secrets)).catch((error) => {
+    throw new ColonnadeError('unavailable', `cannot sign in with doctor-key: ${getErrorMessage(error)}`);
   });
   return { ...site, apiToken: token };
 }
@@ -31,14 +31,14 @@ export async function asDoctor(site: Installation, api: string): Promise<Install
  * @throws ColonnadeError from the API, `misconfigured`, `unavailable`
  */
 export async function signInWithRootKey(site: Installation, api?: string) {
-  if (!isRetiring(site))
+  if (!isBootstrapTokenRetired(site))
     throw new ColonnadeError(
       'misconfigured',
       `colonnade.yaml does not set retire_bootstrap_token: use ${site.secrets.path('admin-token')}, or replace it with --renew admin-token`,
     );
-  const url = api ?? (await findApi(site));
+  const url = api ?? (await findApiUrl(site));
   const signInWithKey = (key: string) => signIn(site, url, ROOT_KEY_RULE, Buffer.from(key, 'base64'));
-  const { key, oldKey } = openRootKeys(site);
+  const { key, oldKey } = loadRootKeys(site);
   // During a root key rotation, the services may not know the new key yet.
   return await signInWithKey(key).catch((error) =>
     oldKey === undefined ? Promise.reject(error) : signInWithKey(oldKey),

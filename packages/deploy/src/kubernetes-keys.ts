@@ -95,7 +95,7 @@ const zTlsRotator = z.strictObject({
   node_addresses: zRanges.optional(),
 });
 
-export const KUBERNETES_KEYS = {
+export const KUBERNETES_CONFIG_FIELDS = {
   size: z.enum(['small', 'standard'], 'must be small or standard').optional(),
   outside: z
     .strictObject({ bridge: zGatewayEndpoint.optional(), exchange: zGatewayEndpoint.optional() })

@@ -1,20 +1,31 @@
 import { randomBytes } from 'node:crypto';
-import { ColonnadeError, masterAclRules, masterRedisUser, type zMasterCreated } from '@colonnade/contracts';
+import {
+  buildMasterAclRules,
+  ColonnadeError,
+  masterRedisUser,
+  type zMasterCreated,
+} from '@colonnade/contracts';
 import type { z } from 'zod';
 import { BRIDGE_KEY, findPublicBridgeKey, setsBridgeKey } from './bridge-keys.ts';
-import { compareSecrets, heldCredentials } from './compare-secrets.ts';
-import { entrancesOf } from './config/gateway.ts';
-import { BRIDGE, redisUsers } from './config/redis.ts';
-import type { Credential } from './credentials.ts';
+import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
+import { listGatewayEndpoints } from './config/gateway.ts';
+import { BRIDGE_NAME, buildRedisAclLines } from './config/redis.ts';
+import type { InstalledCredential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
 import { readInstalled } from './hosts/installed.ts';
-import { adviseOnMissingHosts, noteMissingHosts } from './hosts/missing.ts';
-import { addressesOf, hostsOf, type Installation, instancesOf, reachable } from './installation.ts';
+import { adviseOnMissingHosts, recordMissingHosts } from './hosts/missing.ts';
+import {
+  filterReachable,
+  type Installation,
+  listAddresses,
+  listHosts,
+  listInstances,
+} from './installation.ts';
 import { retry } from './retry.ts';
-import { orRecover } from './secrets.ts';
-import { callApi, findApi, listApi } from './servers/http.ts';
+import { formatRecoverHint } from './secrets.ts';
+import { callApi, fetchAllPages, findApiUrl } from './servers/http.ts';
 import { provisionRedis } from './servers/redis.ts';
-import { warnOfRejectedCa } from './strict-ca.ts';
+import { warnAboutRejectedCa } from './strict-ca.ts';
 import { toYaml } from './text.ts';
 
 const MASTER_CONFIG_DIR = '/etc/salt/colonnade';
@@ -29,14 +40,14 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   if (!/^\w[\w.-]*$/u.test(id))
     throw new ColonnadeError('misconfigured', 'a master ID may only contain A-Z a-z 0-9 . _ -');
   const { secrets } = site;
-  const bridgeKey = bridgeKeyOf(site, id);
-  await noteMissingHosts(site);
+  const bridgeKey = findMasterBridgeKey(site, id);
+  await recordMissingHosts(site);
   if (!site.description.kubernetes) await assertOtherUsersUnchanged(site, id);
   const isComplete = CREDENTIAL_FILES.every((file) => secrets.has(`masters/${id}/${file}`));
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.description.kubernetes) await ensureCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
-  warnOfRejectedCa(site);
+  warnAboutRejectedCa(site);
   // After a restore into an empty folder, this also switches formerly plain masters to the sealed bridge.
   if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
     site.say(
@@ -52,8 +63,9 @@ export async function addMaster(site: Installation, id: string): Promise<string>
         `${id} can only connect from inside the cluster. If it runs elsewhere, add "outside: {bridge: {address: NAME, allow: [RANGE]}}" to colonnade.yaml, and run this command again`,
       );
   } else {
-    const files = { 'users.acl': `${redisUsers(site).join('\n')}\n` };
-    for (const redis of reachable(site, instancesOf(site, ['redis']))) await replaceFiles(site, redis, files);
+    const files = { 'users.acl': `${buildRedisAclLines(site).join('\n')}\n` };
+    for (const redis of filterReachable(site, listInstances(site, ['redis'])))
+      await replaceFiles(site, redis, files);
     await retry(site, 'Redis', () => provisionRedis(site));
     for (const advice of adviseOnMissingHosts(site)) site.say(advice);
   }
@@ -65,8 +77,8 @@ export async function addMaster(site: Installation, id: string): Promise<string>
  * @throws ColonnadeError `misconfigured` if that would change another user
  */
 async function assertOtherUsersUnchanged(site: Installation, id: string): Promise<void> {
-  const credentials = heldCredentials(site, await readInstalled(site, hostsOf(site, 'redis')));
-  await checkMastersKept(site, credentials);
+  const credentials = listInstalledCredentials(site, await readInstalled(site, listHosts(site, 'redis')));
+  await assertNoMasterLockedOut(site, credentials);
   const { lost, changed } = compareSecrets(site, credentials);
   // Otherwise the master would get a key that no merger has, or no key at all.
   if ([...lost, ...changed].includes(BRIDGE_KEY))
@@ -91,8 +103,8 @@ async function assertOtherUsersUnchanged(site: Installation, id: string): Promis
 async function ensureCredentials(site: Installation, id: string): Promise<void> {
   const toSecretName = (file: string) => `masters/${id}/${file}`;
   const { secrets } = site;
-  const url = `${await findApi(site)}/masters`;
-  const registered = (await listApi<{ id: string; token_ids: string[] }>(site, url)).find(
+  const url = `${await findApiUrl(site)}/masters`;
+  const registered = (await fetchAllPages<{ id: string; token_ids: string[] }>(site, url)).find(
     (master) => master.id === id,
   );
   if (registered === undefined) {
@@ -108,7 +120,7 @@ async function ensureCredentials(site: Installation, id: string): Promise<void> 
     );
   if (secrets.has(toSecretName('redis-password')) && secrets.has(toSecretName('users.acl'))) return;
   const password = secrets.find(toSecretName('redis-password')) ?? randomBytes(32).toString('base64url');
-  const rules = masterAclRules(id, password);
+  const rules = buildMasterAclRules(id, password);
   const previousHashes = secrets.find(toSecretName('users.acl'))?.match(/#\w{64}/gu) ?? [];
   secrets.put(
     toSecretName('users.acl'),
@@ -138,15 +150,15 @@ export function listMastersToRenew(
 }
 
 /** @throws ColonnadeError `misconfigured` if applying these secrets would remove a registered master's Redis user */
-export async function checkMastersKept(
+export async function assertNoMasterLockedOut(
   site: Installation,
-  credentials: readonly Credential[],
+  credentials: readonly InstalledCredential[],
 ): Promise<void> {
   const droppedIds = credentials.flatMap(({ name }) =>
     site.secrets.has(name) ? [] : (/^masters\/([^/]+)/u.exec(name)?.[1] ?? []),
   );
   if (droppedIds.length === 0) return;
-  const masters = await listApi<{ id: string }>(site, `${await findApi(site)}/masters`);
+  const masters = await fetchAllPages<{ id: string }>(site, `${await findApiUrl(site)}/masters`);
   const activeMaster = masters.find(({ id }) => droppedIds.includes(id));
   if (activeMaster === undefined) return;
   throw new ColonnadeError(
@@ -160,7 +172,10 @@ export async function checkMastersKept(
  * Without that file, it is sealed if the installation has a key.
  * @throws ColonnadeError `misconfigured` rather than turning a sealed master into a plain one
  */
-export function bridgeKeyOf({ secrets, description }: Installation, master: string): string | undefined {
+export function findMasterBridgeKey(
+  { secrets, description }: Installation,
+  master: string,
+): string | undefined {
   const publicKey = findPublicBridgeKey(secrets);
   const existingConf = secrets.find(`masters/${master}/colonnade.conf`);
   if (existingConf === undefined) return publicKey;
@@ -168,16 +183,16 @@ export function bridgeKeyOf({ secrets, description }: Installation, master: stri
   if (publicKey !== undefined) return publicKey;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file${orRecover(description.kubernetes)}`,
+    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file${formatRecoverHint(description.kubernetes)}`,
   );
 }
 
 function getBridgeAddress(site: Installation): object {
-  const endpoint = entrancesOf(site).find(({ name }) => name === 'bridge');
+  const endpoint = listGatewayEndpoints(site).find(({ name }) => name === 'bridge');
   if (endpoint) return { host: endpoint.address, port: endpoint.port };
   return site.isCluster
-    ? { sentinel: { hosts: addressesOf(site, 'sentinel'), service: BRIDGE } }
-    : { host: hostsOf(site, 'redis')[0], port: site.ports.redis };
+    ? { sentinel: { hosts: listAddresses(site, 'sentinel'), service: BRIDGE_NAME } }
+    : { host: listHosts(site, 'redis')[0], port: site.ports.redis };
 }
 
 function renderSaltConfig(site: Installation, master: string, bridgeKey: string | undefined): string {
@@ -188,7 +203,7 @@ function renderSaltConfig(site: Installation, master: string, bridgeKey: string 
     password_file: `${MASTER_CONFIG_DIR}/redis-password`,
     token_file: `${MASTER_CONFIG_DIR}/token`,
     ...(bridgeKey !== undefined && { bridge_key: bridgeKey }),
-    tls: { ca: `${MASTER_CONFIG_DIR}/ca.crt`, server_name: BRIDGE },
+    tls: { ca: `${MASTER_CONFIG_DIR}/ca.crt`, server_name: BRIDGE_NAME },
   };
   return toYaml({ ext_pillar: [{ colonnade }], engines: [{ colonnade: {} }] });
 }

@@ -1,13 +1,13 @@
 // The URL under `mongodb` in colonnade.yaml.
-import { checkMongoPlace, type EstatePlace, parsePlace } from '@colonnade/estate-store';
-import { messageOf } from './text.ts';
+import { checkMongoPlace, type EstateLocation, parseEstateLocation } from '@colonnade/estate-store';
+import { getErrorMessage } from './text.ts';
 
-export type MongoPlace = Extract<EstatePlace, { kind: 'mongodb' }>;
+export type MongoLocation = Extract<EstateLocation, { kind: 'mongodb' }>;
 
-export const parseMongoUrl = (url: string): MongoPlace => parsePlace(url) as MongoPlace;
+export const parseMongoUrl = (url: string): MongoLocation => parseEstateLocation(url) as MongoLocation;
 
 /** Describes what is wrong with the URL without quoting it, since it may contain a password. */
-export function findUrlError(url: string): string | undefined {
+export function findMongoUrlProblem(url: string): string | undefined {
   // An unescaped password can contain "/" and "?", so look for "@" everywhere.
   if (url.includes('@')) return 'must not contain a user or password: put the passwords in secrets/mongodb-*';
   if (!/^mongodb(?:\+srv)?:\/\/[^/?]+\/[^/?]+/u.test(url))
@@ -16,6 +16,6 @@ export function findUrlError(url: string): string | undefined {
     checkMongoPlace(parseMongoUrl(url));
     return undefined;
   } catch (error) {
-    return messageOf(error);
+    return getErrorMessage(error);
   }
 }

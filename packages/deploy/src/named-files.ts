@@ -2,24 +2,24 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { ownPathOf, settingOf } from './config/own-files.ts';
-import { isCredentialOf } from './credentials.ts';
+import { getOperatorFilePath, toFileSettingName } from './config/own-files.ts';
+import { isCredentialFile } from './credentials.ts';
 import type { Installation } from './installation.ts';
-import { configDir, SERVICES, type Service } from './parts.ts';
+import { getConfigDir, SERVICES, type Service } from './parts.ts';
 
 /** The files that `deploy` writes into a service's folder, other than its credentials. */
 const GENERATED_FILE_PATTERN = /^(?:nats-nkey-seed|(?:nats|store|redis|exchange)-ca|sign-in|start)$/u;
 
 /** Lists the paths under `files` that colonnade.yaml refers to but that do not exist. */
-export function missingNamedFiles(site: Installation): string[] {
+export function listMissingReferencedFiles(site: Installation): string[] {
   return SERVICES.flatMap((service) =>
     listReferencedFiles(site, service).filter((name) => !existsSync(path.join(site.dir, name))),
   );
 }
 
 /** @throws ColonnadeError `misconfigured`, ending with `advice`, if colonnade.yaml refers to a missing file */
-export function requireNamedFiles(site: Installation, advice: string): void {
-  const missing = missingNamedFiles(site);
+export function requireReferencedFiles(site: Installation, advice: string): void {
+  const missing = listMissingReferencedFiles(site);
   if (missing.length > 0)
     throw new ColonnadeError(
       'misconfigured',
@@ -29,10 +29,13 @@ export function requireNamedFiles(site: Installation, advice: string): void {
 
 function listReferencedFiles({ description }: Installation, service: Service): string[] {
   // Skip names that continue with a shell variable, which cannot be resolved here.
-  const pattern = new RegExp(`(?<=${configDir(service)}/)[\\w.-]+(?![\\w.$-])`, 'gu');
+  const pattern = new RegExp(`(?<=${getConfigDir(service)}/)[\\w.-]+(?![\\w.$-])`, 'gu');
   const settings = { ...description.settings.all, ...description.settings[service] };
   const isGenerated = (file: string) =>
-    (GENERATED_FILE_PATTERN.test(file) || isCredentialOf(service, file)) && !(settingOf(file) in settings);
+    (GENERATED_FILE_PATTERN.test(file) || isCredentialFile(service, file)) &&
+    !(toFileSettingName(file) in settings);
   const referencedFiles = [...new Set(JSON.stringify(description).match(pattern))];
-  return referencedFiles.filter((file) => !isGenerated(file)).map((file) => ownPathOf(service, file));
+  return referencedFiles
+    .filter((file) => !isGenerated(file))
+    .map((file) => getOperatorFilePath(service, file));
 }

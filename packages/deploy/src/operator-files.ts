@@ -2,48 +2,55 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
-import { natsUrl } from './config/nats.ts';
-import { addressesOf, hostsOf, type Installation, instancesOf, isRetiring, nameOf } from './installation.ts';
+import { buildNatsUrl } from './config/nats.ts';
+import {
+  getInstanceName,
+  type Installation,
+  isBootstrapTokenRetired,
+  listAddresses,
+  listHosts,
+  listInstances,
+} from './installation.ts';
 import { SERVICES } from './parts.ts';
-import { writePrivate } from './secrets.ts';
-import { quote, toYaml } from './text.ts';
+import { writePrivateFile } from './secrets.ts';
+import { shellQuote, toYaml } from './text.ts';
 
 const HEADER = '# Written by "colonnade deploy apply".';
 
 /** Writes `cli.env` for a shell, and `prometheus.yaml` for `scrape_config_files`. Neither holds a secret. */
-export function writeOperatorFiles(site: Installation): void {
-  writePrivate(path.join(site.dir, 'cli.env'), renderCliEnv(site));
+export function writeClientConfigs(site: Installation): void {
+  writePrivateFile(path.join(site.dir, 'cli.env'), renderCliEnv(site));
   const file = path.join(site.dir, 'prometheus.yaml');
   if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(HEADER))
     site.say(`${file} was not written by Colonnade, so it is left unchanged`);
-  else replaceFileSync(file, scrapeFile(site), { mode: 0o644 });
+  else replaceFileSync(file, renderScrapeConfig(site), { mode: 0o644 });
 }
 
 function renderCliEnv(site: Installation): string {
-  const proxyUrls = addressesOf(site, 'proxy').map((address) => `https://${address}`);
+  const proxyUrls = listAddresses(site, 'proxy').map((address) => `https://${address}`);
   const variables = {
     URL: site.url,
     URLS: [...new Set([site.url, ...proxyUrls])].join(','),
     // Export an empty value rather than omitting it, so that the profile's sign-in applies even in a shell that sourced
     // an earlier `cli.env`.
-    TOKEN_FILE: isRetiring(site) ? '' : site.secrets.path('admin-token'),
+    TOKEN_FILE: isBootstrapTokenRetired(site) ? '' : site.secrets.path('admin-token'),
     CA_FILE: site.secrets.path('ca.crt'),
-    NATS_URL: natsUrl(site),
+    NATS_URL: buildNatsUrl(site),
     NATS_NKEY_FILE: site.secrets.path('operator.nk'),
     NATS_CA_FILE: site.secrets.path('ca.crt'),
   };
   return Object.entries(variables)
-    .map(([name, value]) => `export COLONNADE_${name}=${quote(value)}\n`)
+    .map(([name, value]) => `export COLONNADE_${name}=${shellQuote(value)}\n`)
     .join('');
 }
 
 /** Prometheus looks for the CA and token files in the same folder as this file. */
-export function scrapeFile(site: Installation): string {
+export function renderScrapeConfig(site: Installation): string {
   const jobs = SERVICES.map((service) => {
     const isApi = service === 'pillar-api';
     const targets = isApi
-      ? hostsOf(site, service).map((host) => `${host}:${site.ports.proxy}`)
-      : addressesOf(site, service);
+      ? listHosts(site, service).map((host) => `${host}:${site.ports.proxy}`)
+      : listAddresses(site, service);
     return {
       job_name: `colonnade-${service}`,
       ...(isApi && {
@@ -59,10 +66,13 @@ export function scrapeFile(site: Installation): string {
 
 /** These processes share their proxy's address, so a parameter selects one, and each needs its own `instance`. */
 function listEventTargets(site: Installation): object[] {
-  return instancesOf(site, ['pillar-api'])
+  return listInstances(site, ['pillar-api'])
     .filter(({ copy }) => copy !== undefined)
     .map((instance) => ({
       targets: [`${instance.host}:${site.ports.proxy}`],
-      labels: { __param_events: String(instance.copy), instance: `${instance.host}/${nameOf(instance)}` },
+      labels: {
+        __param_events: String(instance.copy),
+        instance: `${instance.host}/${getInstanceName(instance)}`,
+      },
     }));
 }

@@ -10,10 +10,10 @@ export type NatsPart = 'nats' | 'exchange';
 export type Part = (typeof PARTS)[number];
 
 /** The processes of pillar-api that only handle events. They share the account and files of the others. */
-export const EVENTS = 'pillar-api-events';
+export const EVENTS_WORKLOAD = 'pillar-api-events';
 /** The name of a Deployment or StatefulSet. */
-export type Workload = Part | typeof EVENTS;
-export const partOf = (workload: Workload): Part => (workload === EVENTS ? 'pillar-api' : workload);
+export type Workload = Part | typeof EVENTS_WORKLOAD;
+export const toPart = (workload: Workload): Part => (workload === EVENTS_WORKLOAD ? 'pillar-api' : workload);
 
 export const DEFAULT_PORTS = {
   nats: 4222,
@@ -57,7 +57,7 @@ export const PORT_NAMES = {
   'hook-runner': 'hook-runner',
 } as const satisfies Record<string, keyof Ports>;
 
-export function portsOf(overrides: Partial<Record<keyof typeof PORT_NAMES, number>>): Ports {
+export function resolvePorts(overrides: Partial<Record<keyof typeof PORT_NAMES, number>>): Ports {
   const entries = Object.entries(overrides).map(([name, port]) => [
     PORT_NAMES[name as keyof typeof PORT_NAMES],
     port,
@@ -65,13 +65,13 @@ export function portsOf(overrides: Partial<Record<keyof typeof PORT_NAMES, numbe
   return { ...DEFAULT_PORTS, ...Object.fromEntries(entries) };
 }
 
-export { LEAST_CLUSTER_NATS } from '@colonnade/contracts';
+export { MIN_CLUSTER_NATS_VERSION } from '@colonnade/contracts';
 
 /**
  * The program that runs each part on a host, and a container image with that program and a shell. A host pulls each tag
  * only once, so it gets patches only if these versions are raised.
  */
-export const PROGRAMS = {
+export const SERVER_PROGRAMS = {
   nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
   exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
   mongodb: { program: 'mongod', least: '5.0', image: 'mongo:8.0.38' },
@@ -90,4 +90,4 @@ export const isService = (part: Part): part is Service => SERVICES.some((service
 export const isNats = (part: Part): part is NatsPart => part === 'nats' || part === 'exchange';
 
 /** The folder of a part's configuration and secrets. */
-export const configDir = (part: Part): string => `${CONFIG_ROOT}/${part}`;
+export const getConfigDir = (part: Part): string => `${CONFIG_ROOT}/${part}`;

@@ -1,6 +1,14 @@
 // The `instances` key of colonnade.yaml, which sets where each service runs and how many processes it has.
 import { z } from 'zod';
-import { EVENTS, type Part, PORT_NAMES, type Ports, partOf, SERVICES, type Workload } from './parts.ts';
+import {
+  EVENTS_WORKLOAD,
+  type Part,
+  PORT_NAMES,
+  type Ports,
+  SERVICES,
+  toPart,
+  type Workload,
+} from './parts.ts';
 
 const MAX_COUNT = 100;
 /** A service's processes on one host have ports this far apart. */
@@ -20,27 +28,27 @@ const zPlacement = z
     `a service can have at most ${MAX_COUNT} instances`,
   );
 
-export const PLACED = [...SERVICES, 'events'] as const;
-export const zInstances = z.partialRecord(z.enum(PLACED), zPlacement);
+export const PLACEMENT_KEYS = [...SERVICES, 'events'] as const;
+export const zInstances = z.partialRecord(z.enum(PLACEMENT_KEYS), zPlacement);
 
 type Instances = z.infer<typeof zInstances>;
 type Placement = z.infer<typeof zPlacement>;
 
 /** Returns the host of each process. A count is distributed round-robin over the hosts. */
-export function spread(placement: Placement, hosts: readonly string[]): readonly string[] {
+export function assignHosts(placement: Placement, hosts: readonly string[]): readonly string[] {
   if (typeof placement !== 'number') return placement;
   return Array.from({ length: placement }, (_, index) => hosts[index % hosts.length] as string);
 }
 
 /** The port of an extra merger, counted from 2, or of a process for events, counted from 1. */
-export const extraPortOf = (ports: Ports, part: Part, copy: number): number =>
+export const getExtraInstancePort = (ports: Ports, part: Part, copy: number): number =>
   ports[part] + PORT_STEP * (part === 'pillar-api' ? copy : copy - 1);
 
 /**
  * Says why a service cannot be placed this way, or returns undefined.
  * @param hosts undefined with Kubernetes
  */
-export function findPlacementError(
+export function findPlacementProblem(
   service: keyof Instances,
   instances: Instances,
   hosts: readonly string[] | undefined,
@@ -56,17 +64,17 @@ export function findPlacementError(
   if (service === 'audit-sink' && hosts?.length !== 1 && count !== 2)
     return 'a cluster needs exactly two, one for the audit log and one for its copy';
   if (hosts === undefined) return undefined;
-  const assignedHosts = spread(placement, hosts);
+  const assignedHosts = assignHosts(placement, hosts);
   const unknownHost = assignedHosts.find((host) => !hosts.includes(host));
   if (unknownHost !== undefined) return `${unknownHost} is not in "hosts" (${hosts.join(', ')})`;
   const mergerPorts = listExtraPorts(
     'pillar-merger',
-    spread(instances['pillar-merger'] ?? [], hosts),
+    assignHosts(instances['pillar-merger'] ?? [], hosts),
     ports,
   ).slice(1);
   if (service === 'pillar-merger') return findPortClash(mergerPorts, [], ports);
   if (service === 'events')
-    return findPortClash(listExtraPorts(EVENTS, assignedHosts, ports), mergerPorts, ports);
+    return findPortClash(listExtraPorts(EVENTS_WORKLOAD, assignedHosts, ports), mergerPorts, ports);
   const repeatedHost = assignedHosts.find((host, index) => assignedHosts.indexOf(host) < index);
   if (repeatedHost === undefined) return undefined;
   const reason =
@@ -85,7 +93,7 @@ function listExtraPorts(workload: Workload, assignedHosts: readonly string[], po
   );
   return Array.from({ length }, (_, index) => ({
     name: `${workload}-${index + 1}`,
-    port: extraPortOf(ports, partOf(workload), index + 1),
+    port: getExtraInstancePort(ports, toPart(workload), index + 1),
   }));
 }
 

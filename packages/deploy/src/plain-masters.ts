@@ -1,7 +1,7 @@
-import { type Installation, instancesOf, reachable } from './installation.ts';
-import type { Finding } from './look.ts';
-import { readMetrics } from './servers/http.ts';
-import { messageOf } from './text.ts';
+import { filterReachable, type Installation, listInstances } from './installation.ts';
+import type { DoctorFinding } from './look.ts';
+import { fetchMetrics } from './servers/http.ts';
+import { getErrorMessage } from './text.ts';
 
 const CHECK_NAME = 'sealed bridge';
 const LAST_PLAIN_REQUEST_METRIC =
@@ -11,17 +11,17 @@ const SALT_BOX_ENABLED_METRIC = /^colonnade_merger_salt_box_enabled(?:\{.*\})? 1
 const RECENT_MS = 86_400_000;
 
 /** Warns about masters whose tokens and pillars Redis can still read. */
-export async function examineSealing(site: Installation): Promise<Finding[]> {
-  const requests = reachable(site, instancesOf(site, ['pillar-merger'])).map((merger) =>
-    readMetrics(site, merger),
+export async function checkSealing(site: Installation): Promise<DoctorFinding[]> {
+  const requests = filterReachable(site, listInstances(site, ['pillar-merger'])).map((merger) =>
+    fetchMetrics(site, merger),
   );
   const results = await Promise.allSettled(requests);
   const metrics = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
   const failure = results.find((result) => result.status === 'rejected');
-  const findings = judgeSealing(metrics.join('\n'), Date.now());
+  const findings = evaluateSealing(metrics.join('\n'), Date.now());
   if (failure === undefined) return findings;
   // The merger's own check reports the failure.
-  const detail = `cannot be checked on every merger: ${messageOf(failure.reason)}`;
+  const detail = `cannot be checked on every merger: ${getErrorMessage(failure.reason)}`;
   return [
     ...findings.filter(({ warning }) => warning),
     { check: CHECK_NAME, ok: true, warning: true, detail },
@@ -29,7 +29,7 @@ export async function examineSealing(site: Installation): Promise<Finding[]> {
 }
 
 /** @param metrics the metrics of all mergers, in Prometheus text format */
-export function judgeSealing(metrics: string, nowMs: number): Finding[] {
+export function evaluateSealing(metrics: string, nowMs: number): DoctorFinding[] {
   const lastMs = new Map<string, number>();
   for (const [, master = '', seconds] of metrics.matchAll(LAST_PLAIN_REQUEST_METRIC))
     lastMs.set(master, Math.max(lastMs.get(master) ?? 0, 1000 * Number(seconds)));

@@ -2,45 +2,52 @@
 
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
-import { mastersLosingKey } from './bridge-key-uses.ts';
-import { compareSecrets, heldCredentials } from './compare-secrets.ts';
+import { listMastersLosingKey } from './bridge-key-uses.ts';
+import { compareSecrets, listInstalledCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/host-names.ts';
 import { requireLastStepApplied } from './former-authorities.ts';
 import { checkAuditRoles } from './hosts/audit-roles.ts';
 import { checkNewRunners } from './hosts/hooks.ts';
-import { type Wanted, wantedOf } from './hosts/install.ts';
+import { computeDesiredState, type DesiredState } from './hosts/install.ts';
 import {
-  droppedHosts,
   findInstalled,
-  type Installed,
-  knownHosts,
+  type InstalledInstance,
+  listDroppedHosts,
+  listKnownHosts,
+  listSurplusInstances,
   readInstalled,
-  surplusOf,
 } from './hosts/installed.ts';
-import { noteMissingHosts } from './hosts/missing.ts';
-import { warnOfPlacement } from './hosts/placement-risks.ts';
+import { recordMissingHosts } from './hosts/missing.ts';
+import { warnAboutPlacement } from './hosts/placement-risks.ts';
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
-import { hostsWithout, type Release } from './hosts/release.ts';
-import { hostsOf, type Installation, instancesOf, isStateless, nameOf, reachable } from './installation.ts';
-import { ownFilesIn, reportLostOwnFiles } from './lost-own-files.ts';
-import { mastersCutOff, warnOfOldCa } from './master-trust.ts';
-import { checkMastersKept } from './masters.ts';
-import { requireNamedFiles } from './named-files.ts';
+import { listHostsWithoutRelease, type Release } from './hosts/release.ts';
+import {
+  filterReachable,
+  getInstanceName,
+  type Installation,
+  isStateless,
+  listHosts,
+  listInstances,
+} from './installation.ts';
+import { extractOperatorFiles, reportLostOperatorFiles } from './lost-own-files.ts';
+import { listMastersLosingTrust, warnAboutOldCa } from './master-trust.ts';
+import { assertNoMasterLockedOut } from './masters.ts';
+import { requireReferencedFiles } from './named-files.ts';
 import { isService, type Part, SERVERS } from './parts.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
-import { checkRetirement, retiredSecretsOf } from './retirement.ts';
-import { plainKeysOf } from './root-key/protect.ts';
-import { scratch } from './scratch.ts';
+import { checkTokenRetirement, listRetiredSecrets } from './retirement.ts';
+import { listLeftoverPlainKeys } from './root-key/protect.ts';
+import { createTempDir } from './scratch.ts';
 import { openSecrets } from './secrets.ts';
-import { checkOutsideEstate } from './servers/outside-mongodb.ts';
-import { folderOf, RUNTIME_ROOT } from './shipped/pins.ts';
-import { pendingUploads } from './shipped/upload.ts';
-import { warnOfRejectedCa } from './strict-ca.ts';
-import type { Files } from './text.ts';
+import { checkExternalEstate } from './servers/outside-mongodb.ts';
+import { getProgramFolder, RUNTIME_ROOT } from './shipped/pins.ts';
+import { listPendingUploads } from './shipped/upload.ts';
+import { warnAboutRejectedCa } from './strict-ca.ts';
+import type { FileMap } from './text.ts';
 
-export type Plan = {
+export type DeploymentPlan = {
   release: Release;
-  installed: readonly Installed[];
+  installed: readonly InstalledInstance[];
   /** The files in `secrets` to regenerate. */
   renewed: readonly string[];
   /** The files in `secrets` whose value on the hosts will change, including the renewed ones. */
@@ -72,20 +79,23 @@ export function requireHosts(site: Installation): void {
  * @throws ColonnadeError `misconfigured`, including when the folder lacks a credential that the hosts use or a file
  * that colonnade.yaml refers to
  */
-export async function makePlan(site: Installation, renewed: readonly string[] = []): Promise<Plan> {
+export async function planDeployment(
+  site: Installation,
+  renewed: readonly string[] = [],
+): Promise<DeploymentPlan> {
   requireHosts(site);
   site.say(`checking ${site.hosts.join(', ')}`);
-  await noteMissingHosts(site);
+  await recordMissingHosts(site);
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
   assertNewHostsReachable(site, installed);
-  requireSuccessors(site, installed);
-  await checkOutsideEstate(site, installed, renewed);
+  assertMoveTargetsReachable(site, installed);
+  await checkExternalEstate(site, installed, renewed);
   keepKnownAddresses(site, installed);
   checkAuditRoles(site, installed);
   await checkNewRunners(site, installed);
-  await checkRetirement(site, renewed, installed);
-  const credentials = heldCredentials(site, installed);
+  await checkTokenRetirement(site, renewed, installed);
+  const credentials = listInstalledCredentials(site, installed);
   requireRenewable(
     site.secrets,
     renewed,
@@ -102,20 +112,20 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   }
   for (const { name, outcome } of notes)
     if (!renewed.includes(name)) site.say(`${site.secrets.path(name)} is missing: ${outcome}`);
-  requireNamedFiles(
+  requireReferencedFiles(
     site,
     'Add them, or correct the names. "colonnade deploy recover" fetches any that the hosts still have',
   );
-  reportLostOwnFiles(site, installed);
-  await checkMastersKept(site, credentials);
+  reportLostOperatorFiles(site, installed);
+  await assertNoMasterLockedOut(site, credentials);
   const replaced = [...new Set([...changed, ...renewed])];
-  warnOfOldCa(site);
-  warnOfRejectedCa(site);
-  await warnOfPlacement(site, installed);
-  const dropped = droppedHosts(site, installed);
-  const mastersLosingTrust = mastersCutOff(site, renewed);
-  const losingKey = await mastersLosingKey(site, installed, renewed);
-  const abandonedLogs = surplusOf(site, installed).flatMap(({ part, host }) =>
+  warnAboutOldCa(site);
+  warnAboutRejectedCa(site);
+  await warnAboutPlacement(site, installed);
+  const droppedHosts = listDroppedHosts(site, installed);
+  const mastersLosingTrust = listMastersLosingTrust(site, renewed);
+  const mastersLosingKey = await listMastersLosingKey(site, installed, renewed);
+  const abandonedLogs = listSurplusInstances(site, installed).flatMap(({ part, host }) =>
     part === 'audit-sink' ? host : [],
   );
   const plan = {
@@ -123,10 +133,10 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
     installed,
     renewed,
     replaced,
-    dropped,
+    dropped: droppedHosts,
     abandonedLogs,
     cutOff: mastersLosingTrust,
-    losingKey,
+    losingKey: mastersLosingKey,
     interrupted: [],
   };
   return { ...plan, interrupted: await listInterruptedServers(site, plan) };
@@ -136,9 +146,9 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
  * Checks that all new hosts are reachable. Only installed hosts can be skipped, because a new name that does not
  * respond may be a typo.
  */
-function assertNewHostsReachable({ missing }: Installation, installed: readonly Installed[]): void {
+function assertNewHostsReachable({ missing }: Installation, installed: readonly InstalledInstance[]): void {
   for (const [host, reason] of missing) {
-    if (knownHosts(installed).includes(host)) continue;
+    if (listKnownHosts(installed).includes(host)) continue;
     throw new ColonnadeError(
       'misconfigured',
       `nothing was changed: ${host}: ${reason} ("ssh ${host}" must work without prompting)`,
@@ -150,10 +160,13 @@ function assertNewHostsReachable({ missing }: Installation, installed: readonly 
  * @throws ColonnadeError `misconfigured` if a service would move from a reachable host to hosts that are all
  * unreachable
  */
-export function requireSuccessors(site: Installation, installed: readonly Installed[]): void {
-  for (const { part, host } of surplusOf(site, installed)) {
-    const desiredHosts = hostsOf(site, part);
-    if (!isService(part) || reachable(site, desiredHosts).length > 0) continue;
+export function assertMoveTargetsReachable(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+): void {
+  for (const { part, host } of listSurplusInstances(site, installed)) {
+    const desiredHosts = listHosts(site, part);
+    if (!isService(part) || filterReachable(site, desiredHosts).length > 0) continue;
     throw new ColonnadeError(
       'misconfigured',
       `nothing was changed: ${part} would stop on ${host} and could not start on ${desiredHosts.join(' or ')}. Add a reachable host to instances.${part}`,
@@ -161,9 +174,11 @@ export function requireSuccessors(site: Installation, installed: readonly Instal
   }
 }
 
-async function listInterruptedServers(site: Installation, plan: Plan): Promise<string[]> {
-  if (!hostsOf(site, 'nats').some((host) => site.missing.has(host))) return [];
-  const restarts = (await listChanges(site, plan)).filter(({ change }) => change.startsWith('restart'));
+async function listInterruptedServers(site: Installation, plan: DeploymentPlan): Promise<string[]> {
+  if (!listHosts(site, 'nats').some((host) => site.missing.has(host))) return [];
+  const restarts = (await listDeploymentChanges(site, plan)).filter(({ change }) =>
+    change.startsWith('restart'),
+  );
   return SERVERS.filter((part) => restarts.some(({ what }) => what === part));
 }
 
@@ -171,14 +186,14 @@ async function listInterruptedServers(site: Installation, plan: Plan): Promise<s
  * Returns what the operator must confirm, or undefined if the plan replaces no credential and loses no host, log,
  * master or majority.
  */
-export function questionOf({
+export function buildConfirmationPrompt({
   replaced,
   dropped,
   abandonedLogs,
   cutOff,
   losingKey,
   interrupted,
-}: Plan): string | undefined {
+}: DeploymentPlan): string | undefined {
   const steps = [
     ...(replaced.length > 0
       ? [`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`]
@@ -202,14 +217,17 @@ export function questionOf({
   return steps.length > 0 ? steps.join(', and ') : undefined;
 }
 
-export type Change = { where: string; what: string; change: string };
+export type DeploymentChange = { where: string; what: string; change: string };
 
 /**
  * Lists a plan's changes in the order that `apply` makes them. New secrets are created in a temporary copy of the
  * folder.
  */
-export async function listChanges(realSite: Installation, plan: Plan): Promise<Change[]> {
-  await using copy = await scratch();
+export async function listDeploymentChanges(
+  realSite: Installation,
+  plan: DeploymentPlan,
+): Promise<DeploymentChange[]> {
+  await using copy = await createTempDir();
   if (existsSync(realSite.secrets.path('')))
     cpSync(realSite.secrets.path(''), copy.dir, { recursive: true, dereference: true });
   const site = { ...realSite, secrets: openSecrets(copy.dir, true) };
@@ -233,23 +251,23 @@ export async function listChanges(realSite: Installation, plan: Plan): Promise<C
       what: 'bridge_key',
       change: 'may still use a key that is being dropped (asks first)',
     })),
-    ...pendingUploads(site).map((upload) => ({
+    ...listPendingUploads(site).map((upload) => ({
       where: upload.host,
-      what: `${RUNTIME_ROOT}/${folderOf(upload)}`,
+      what: `${RUNTIME_ROOT}/${getProgramFolder(upload)}`,
       change: 'unpack',
     })),
-    ...(await hostsWithout(site, plan.release)).map((where) => ({
+    ...(await listHostsWithoutRelease(site, plan.release)).map((where) => ({
       where,
       what: plan.release.folder,
       change: 'unpack',
     })),
     ...processChanges,
-    ...surplusOf(site, plan.installed).map((instance) => ({
+    ...listSurplusInstances(site, plan.installed).map((instance) => ({
       where: instance.host,
-      what: nameOf(instance),
+      what: getInstanceName(instance),
       change: describeRemoval(instance.part),
     })),
-    ...[...plainKeysOf(realSite), ...retiredSecretsOf(realSite)].map((what) => ({
+    ...[...listLeftoverPlainKeys(realSite), ...listRetiredSecrets(realSite)].map((what) => ({
       where: 'secrets',
       what,
       change: 'delete',
@@ -259,18 +277,18 @@ export async function listChanges(realSite: Installation, plan: Plan): Promise<C
 
 function listProcessChanges(
   site: Installation,
-  { installed, release }: Pick<Plan, 'installed' | 'release'>,
-): Change[] {
-  return reachable(site, instancesOf(site)).flatMap((instance) => {
+  { installed, release }: Pick<DeploymentPlan, 'installed' | 'release'>,
+): DeploymentChange[] {
+  return filterReachable(site, listInstances(site)).flatMap((instance) => {
     const current = findInstalled(installed, instance);
-    const change = changeOf(wantedOf(site, instance, release, current), current);
-    return change === undefined ? [] : { where: instance.host, what: nameOf(instance), change };
+    const change = describeInstanceChange(computeDesiredState(site, instance, release, current), current);
+    return change === undefined ? [] : { where: instance.host, what: getInstanceName(instance), change };
   });
 }
 
 /** Whether the reachable hosts already match colonnade.yaml. The secrets must exist. */
-export const isUpToDate = (site: Installation, plan: Plan): boolean =>
-  [plan.dropped, surplusOf(site, plan.installed), listProcessChanges(site, plan)].every(
+export const isUpToDate = (site: Installation, plan: DeploymentPlan): boolean =>
+  [plan.dropped, listSurplusInstances(site, plan.installed), listProcessChanges(site, plan)].every(
     ({ length }) => length === 0,
   );
 
@@ -283,9 +301,9 @@ function describeRemoval(part: Part): string {
 const SETTINGS_FILES = ['start', 'sign-in'];
 
 /** Describes what `apply` will do to a process, or returns undefined if nothing changes. */
-export function changeOf(
-  { files, wanted: desiredDigest, reloads }: Wanted,
-  current: Installed | undefined,
+export function describeInstanceChange(
+  { files, wanted: desiredDigest, reloads }: DesiredState,
+  current: InstalledInstance | undefined,
 ): string | undefined {
   if (current === undefined) return 'install';
   const [desiredFiles, currentFiles] = [
@@ -308,8 +326,8 @@ export function changeOf(
 }
 
 /** Returns a process's files, with the operator's files under their paths relative to colonnade.yaml. */
-function keyByOperatorPaths(instance: Installed): Files {
-  const operatorFiles = ownFilesIn(instance);
+function keyByOperatorPaths(instance: InstalledInstance): FileMap {
+  const operatorFiles = extractOperatorFiles(instance);
   return Object.fromEntries(
     Object.entries(instance.files).map(([file, text]) => [operatorFiles.get(file)?.name ?? file, text]),
   );

@@ -5,10 +5,10 @@ import { Readable, type Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { ColonnadeError } from '@colonnade/contracts';
-import { messageOf } from './text.ts';
+import { getErrorMessage } from './text.ts';
 
 /** `ended` rejects with ColonnadeError `unavailable` if the program fails. */
-export type Program = { input: Writable; output: Readable; ended: Promise<void> };
+export type RunningProgram = { input: Writable; output: Readable; ended: Promise<void> };
 
 /**
  * Starts a program on this machine.
@@ -19,7 +19,7 @@ export function startProgram(
   args: readonly string[],
   options: { cwd?: string; signal?: AbortSignal },
   formatError = (reason: string, _code: number) => `${name}: ${reason}`,
-): Program {
+): RunningProgram {
   const child = spawn(name, args, options);
   // A program may exit before reading its input. Its exit code reports the reason.
   child.stdin.on('error', () => {});
@@ -30,7 +30,7 @@ export function startProgram(
       throw new ColonnadeError('unavailable', formatError(reason, code));
     },
     (error) => {
-      const reason = error.code === 'ENOENT' ? 'not found on this machine' : messageOf(error);
+      const reason = error.code === 'ENOENT' ? 'not found on this machine' : getErrorMessage(error);
       throw new ColonnadeError('unavailable', `${name}: ${reason}`);
     },
   );
@@ -38,7 +38,7 @@ export function startProgram(
 }
 
 /** Starts `tar`, and stops it if the command is interrupted. */
-export const startTar = ({ signal }: { signal: AbortSignal }, ...args: string[]): Program =>
+export const startTar = ({ signal }: { signal: AbortSignal }, ...args: string[]): RunningProgram =>
   startProgram('tar', args, { signal });
 
 /**
@@ -46,7 +46,7 @@ export const startTar = ({ signal }: { signal: AbortSignal }, ...args: string[])
  * @throws any error from `ended` or the input
  */
 export async function readOutput(
-  { input, output, ended }: Program,
+  { input, output, ended }: RunningProgram,
   stdin: Readable | string = '',
 ): Promise<string> {
   const source = typeof stdin === 'string' ? Readable.from([stdin]) : stdin;
@@ -61,7 +61,7 @@ export async function readOutput(
  * Writes a program's output to a private file.
  * @throws any error from `ended` or the file
  */
-export async function saveOutput({ input, output, ended }: Program, file: string): Promise<void> {
+export async function saveOutput({ input, output, ended }: RunningProgram, file: string): Promise<void> {
   input.end();
   await Promise.all([pipeline(output, createWriteStream(file, { mode: 0o600 })), ended]);
 }

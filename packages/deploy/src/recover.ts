@@ -1,11 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { compareSecrets, heldCredentials, lostAuthorityKeys } from './compare-secrets.ts';
-import { heldKeyIds } from './credentials.ts';
+import { compareSecrets, listInstalledCredentials, listLostCaKeys } from './compare-secrets.ts';
+import { listInstalledKeyIds } from './credentials.ts';
 import { readInstalled } from './hosts/installed.ts';
 import type { Installation } from './installation.ts';
-import { lostOwnFiles, writeOwnFiles } from './lost-own-files.ts';
+import { listLostOperatorFiles, writeOperatorSuppliedFiles } from './lost-own-files.ts';
 import { requireHosts } from './plan.ts';
-import { keyIdsOf } from './root-key/keys.ts';
+import { listRootKeyIds } from './root-key/keys.ts';
 
 /**
  * Recovers missing files in `secrets`, `files` and `hooks.d` from the hosts. Never changes a host or an existing file.
@@ -22,14 +22,14 @@ export async function recoverFiles(
   const installed = (await readInstalled(site)).toSorted(
     (a, b) => hasBothKeys(b.files) - hasBothKeys(a.files),
   );
-  const credentials = heldCredentials(site, installed);
-  const installedKeyIds = heldKeyIds(credentials);
+  const credentials = listInstalledCredentials(site, installed);
+  const installedKeyIds = listInstalledKeyIds(credentials);
   if (installedKeyIds.length === 0)
     throw new ColonnadeError(
       'misconfigured',
       `crypto-kms is not installed on ${site.hosts.join(', ')}: there is nothing to recover`,
     );
-  const localKeyIds = keyIdsOf(site);
+  const localKeyIds = listRootKeyIds(site);
   if (localKeyIds.length > 0 && !installedKeyIds.some((id) => localKeyIds.includes(id)))
     throw new ColonnadeError(
       'misconfigured',
@@ -43,12 +43,12 @@ export async function recoverFiles(
     secrets.put(name, text);
     recovered.push(name);
   }
-  const operatorFiles = lostOwnFiles(site, installed);
-  writeOwnFiles(site, operatorFiles);
+  const operatorFiles = listLostOperatorFiles(site, installed);
+  writeOperatorSuppliedFiles(site, operatorFiles);
   for (const { name } of operatorFiles) {
     site.say(`recovered ${name}`);
     recovered.push(name);
   }
   const { lost, changed } = compareSecrets(site, credentials);
-  return { recovered: recovered.sort(), lost: [...lost, ...lostAuthorityKeys(site, credentials)], changed };
+  return { recovered: recovered.sort(), lost: [...lost, ...listLostCaKeys(site, credentials)], changed };
 }

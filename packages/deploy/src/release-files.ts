@@ -2,14 +2,14 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { bundleOf, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/service-kit/programs';
+import { getBundlePath, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/service-kit/programs';
 import { writeForwardingPages } from './moved-pages.ts';
 
 /** npm adds these to the list in package.json. */
 const ALWAYS_INCLUDED = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
 
 /** The package's files, as sorted relative paths. A checkout normally lacks the forwarding pages. */
-export function packageFiles(): string[] {
+export function listPackageFiles(): string[] {
   const { files } = JSON.parse(readFileSync(path.join(PACKAGE_ROOT, 'package.json'), 'utf8')) as {
     files: string[];
   };
@@ -27,16 +27,16 @@ export function packageFiles(): string[] {
 }
 
 /** The files that can affect a running process, which excludes the manual. */
-export function workingFiles(): string[] {
-  return packageFiles().filter((file) => !file.startsWith('docs/') && !file.endsWith('.md'));
+export function listRuntimeFiles(): string[] {
+  return listPackageFiles().filter((file) => !file.startsWith('docs/') && !file.endsWith('.md'));
 }
 
 /** Writes a release into a new folder. Each program can also be started by its source path, as in a checkout. */
 export function writeRelease(folder: string): void {
-  for (const file of packageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));
+  for (const file of listPackageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));
   writeForwardingPages(folder);
   for (const [name, source] of Object.entries(PROGRAMS)) {
-    const bundle = path.relative(path.dirname(source), bundleOf(name as ProgramName));
+    const bundle = path.relative(path.dirname(source), getBundlePath(name as ProgramName));
     mkdirSync(path.join(folder, path.dirname(source)), { recursive: true });
     writeFileSync(path.join(folder, source), `import '${bundle}';\n`);
   }

@@ -1,37 +1,33 @@
 // The `--renew` option of `deploy apply` and `deploy files`.
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
-import { renewAuthority } from './certificates.ts';
-import { isAuthority } from './credentials.ts';
-import {
-  isAuthorityCertificate,
-  listFormerAuthorities,
-  retireFormerAuthorities,
-} from './former-authorities.ts';
-import { isOfRootKey } from './root-key/keys.ts';
-import type { Secrets } from './secrets.ts';
+import { renewCa } from './certificates.ts';
+import { isCaFile } from './credentials.ts';
+import { isCaCertificateFile, listPreviousCas, retirePreviousCas } from './former-authorities.ts';
+import { isRootKeyFile } from './root-key/keys.ts';
+import type { SecretsFolder } from './secrets.ts';
 
 /**
  * @param used the files in `secrets` that the installation uses
  * @throws ColonnadeError `misconfigured` if one of `renewed` cannot be regenerated
  */
 export function requireRenewable(
-  secrets: Secrets,
+  secrets: SecretsFolder,
   renewed: readonly string[],
   used: readonly string[],
 ): void {
   for (const name of renewed) {
     const createRefusal = (reason: string) =>
       new ColonnadeError('misconfigured', `--renew ${name}: ${reason}`);
-    if (isOfRootKey(name))
+    if (isRootKeyFile(name))
       throw createRefusal(
         'a new root key could not decrypt any secret. See docs/security/keys.md for how to change it',
       );
     if (/^masters(?:\/|$)/u.test(name))
       throw createRefusal('"colonnade deploy master" writes the files of a master');
-    if (isAuthorityCertificate(name)) {
+    if (isCaCertificateFile(name)) {
       const key = name.replace(/crt$/u, 'key');
-      if (listFormerAuthorities(secrets, name).length === 0)
+      if (listPreviousCas(secrets, name).length === 0)
         throw createRefusal(`it holds no replaced CA. To create a new CA, renew ${key} instead`);
       if (renewed.includes(key)) throw createRefusal(`renew ${key} first, in a run of its own`);
       if (!secrets.has(key)) throw createRefusal(`${key} is not there, so no certificate can be issued`);
@@ -39,14 +35,9 @@ export function requireRenewable(
     // Allowed even if unused, because an installation has no admin token once it is retired.
     if (name === 'admin-token') continue;
     const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
-    if (
-      /\.(?:key|crt)$/u.test(name) &&
-      !isAuthority(name) &&
-      !secrets.has(signer) &&
-      !renewed.includes(signer)
-    )
+    if (/\.(?:key|crt)$/u.test(name) && !isCaFile(name) && !secrets.has(signer) && !renewed.includes(signer))
       throw createRefusal(`${signer} is not there, so no certificate can be issued`);
-    if (!used.includes(isAuthority(name) ? name.replace(/key$/u, 'crt') : name))
+    if (!used.includes(isCaFile(name) ? name.replace(/key$/u, 'crt') : name))
       throw createRefusal(
         'the installation uses no such file. Give the name of a file in "secrets", such as redis-merger',
       );
@@ -54,10 +45,10 @@ export function requireRenewable(
 }
 
 /** Removes the files to renew, so that they are recreated when next needed. */
-export function renewSecrets(secrets: Secrets, names: readonly string[]): void {
+export function renewSecrets(secrets: SecretsFolder, names: readonly string[]): void {
   for (const name of new Set(names)) {
-    if (isAuthorityCertificate(name)) retireFormerAuthorities(secrets, name);
-    else if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
+    if (isCaCertificateFile(name)) retirePreviousCas(secrets, name);
+    else if (isCaFile(name)) renewCa(secrets, name.replace(/\.key$/u, ''));
     // The bridge key is optional, so nothing else would recreate it.
     else if (name === BRIDGE_KEY) secrets.put(name, createBridgeKey());
     else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);

@@ -1,11 +1,11 @@
 // Retires the bootstrap token when `sign_in.retire_bootstrap_token` is set. The services do their part when they start.
 import { ColonnadeError, type zWhoami } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { readRetiringSettings } from './config/sign-in.ts';
-import type { Installed } from './hosts/installed.ts';
-import { type Installation, isRetiring } from './installation.ts';
-import { callApi, findApi } from './servers/http.ts';
-import { messageOf } from './text.ts';
+import { parseSignInFileIfRetired } from './config/sign-in.ts';
+import type { InstalledInstance } from './hosts/installed.ts';
+import { type Installation, isBootstrapTokenRetired } from './installation.ts';
+import { callApi, findApiUrl } from './servers/http.ts';
+import { getErrorMessage } from './text.ts';
 
 const ADMIN_TOKEN_FILE = 'admin-token';
 
@@ -14,14 +14,14 @@ const ADMIN_TOKEN_FILE = 'admin-token';
  * @param installed the state of the hosts; if undefined, only the `secrets` folder is consulted
  * @throws ColonnadeError `misconfigured`
  */
-export async function checkRetirement(
+export async function checkTokenRetirement(
   site: Installation,
   renewed: readonly string[],
-  installed?: readonly Installed[],
+  installed?: readonly InstalledInstance[],
 ): Promise<void> {
   const { secrets } = site;
   const hasBegun = hasRetired(site, installed);
-  if (!isRetiring(site)) {
+  if (!isBootstrapTokenRetired(site)) {
     if (!hasBegun || renewed.includes(ADMIN_TOKEN_FILE)) return;
     throw createRefusal(
       'the bootstrap token is retired. Put "retire_bootstrap_token: true" back into sign_in, or add --renew admin-token for a new one',
@@ -37,19 +37,19 @@ export async function checkRetirement(
 
 /**
  * Checks that a restore would not bring the bootstrap token back. Needs no sign-in, and changes nothing.
- * @param installed see `checkRetirement`
+ * @param installed see `checkTokenRetirement`
  * @throws ColonnadeError `misconfigured`
  */
-export function checkStaysRetired(site: Installation, installed?: readonly Installed[]): void {
-  if (isRetiring(site) || !hasRetired(site, installed)) return;
+export function assertTokenStaysRetired(site: Installation, installed?: readonly InstalledInstance[]): void {
+  if (isBootstrapTokenRetired(site) || !hasRetired(site, installed)) return;
   throw createRefusal(
     'the bootstrap token is retired. Put "retire_bootstrap_token: true" back into sign_in. After the restore, --renew admin-token can make a new one',
   );
 }
 
-function hasRetired({ secrets }: Installation, installed: readonly Installed[] | undefined): boolean {
+function hasRetired({ secrets }: Installation, installed: readonly InstalledInstance[] | undefined): boolean {
   if (installed === undefined) return secrets.has('root-key.pub') && !secrets.has(ADMIN_TOKEN_FILE);
-  return installed.some(({ files }) => readRetiringSettings(files['sign-in']) !== undefined);
+  return installed.some(({ files }) => parseSignInFileIfRetired(files['sign-in']) !== undefined);
 }
 
 const createRefusal = (reason: string) =>
@@ -59,26 +59,26 @@ async function requireAdminPerson(site: Installation): Promise<void> {
   try {
     const { sub, identity, roles } = await callApi<z.infer<typeof zWhoami>>(
       site,
-      `${await findApi(site)}/whoami`,
+      `${await findApiUrl(site)}/whoami`,
     );
     if (identity?.kind !== 'person') throw new Error(`${sub} is not a person: run "colonnade login"`);
     if (!roles.includes('admin')) throw new Error(`${sub} is not an admin`);
   } catch (error) {
     throw createRefusal(
-      `only a signed-in admin can retire the bootstrap token, but ${messageOf(error)}. If people cannot sign in yet, deploy without retire_bootstrap_token first`,
+      `only a signed-in admin can retire the bootstrap token, but ${getErrorMessage(error)}. If people cannot sign in yet, deploy without retire_bootstrap_token first`,
     );
   }
 }
 
-export const retiredSecretsOf = (site: Installation): string[] =>
-  isRetiring(site) && site.secrets.has(ADMIN_TOKEN_FILE) ? [ADMIN_TOKEN_FILE] : [];
+export const listRetiredSecrets = (site: Installation): string[] =>
+  isBootstrapTokenRetired(site) && site.secrets.has(ADMIN_TOKEN_FILE) ? [ADMIN_TOKEN_FILE] : [];
 
 /**
  * Deletes the operator's copy of the token, as the last step.
  * @returns messages for the operator
  */
-export function forgetAdminToken(site: Installation): string[] {
-  return retiredSecretsOf(site).map((name) => {
+export function deleteRetiredAdminToken(site: Installation): string[] {
+  return listRetiredSecrets(site).map((name) => {
     site.secrets.remove(name);
     return `${site.secrets.path(name)} was deleted: run "unset COLONNADE_TOKEN_FILE". Other admin tokens stay valid, and "colonnade token list" shows them.`;
   });

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { poll, retry as retryFor } from '@colonnade/service-kit/retry';
 import type { Installation } from './installation.ts';
-import { messageOf } from './text.ts';
+import { getErrorMessage } from './text.ts';
 
 const TIMEOUT_MS = 180_000;
 const REPORT_INTERVAL_MS = 20_000;
@@ -16,7 +16,8 @@ export async function retry<T>(
   work: () => Promise<T>,
   getDetails = async () => '',
 ): Promise<T> {
-  const explain = async (error: unknown) => `waiting for ${label}: ${messageOf(error)}${await getDetails()}`;
+  const explain = async (error: unknown) =>
+    `waiting for ${label}: ${getErrorMessage(error)}${await getDetails()}`;
   let lastReportMs = performance.now();
   const onFailure = async (error: unknown): Promise<void> => {
     if (performance.now() - lastReportMs < REPORT_INTERVAL_MS) return;
@@ -39,7 +40,7 @@ function isTransient(error: unknown): boolean {
  * Tries `work` at least once, and again until it succeeds or the time is up.
  * @returns the last error's message, or undefined after a success
  */
-export async function tryFor(
+export async function tryUntilTimeout(
   { signal }: Installation,
   limitMs: number,
   work: () => Promise<unknown>,
@@ -48,7 +49,7 @@ export async function tryFor(
   let failure: string | undefined;
   // The last attempt begins after the limit, so that `work` gets all of that time.
   await poll({ limitMs: limitMs + intervalMs, pause: intervalMs, signal }, async () => {
-    failure = await work().then(() => undefined, messageOf);
+    failure = await work().then(() => undefined, getErrorMessage);
     return failure === undefined;
   });
   return failure;

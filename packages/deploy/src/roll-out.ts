@@ -1,26 +1,32 @@
 // Starts, reloads and restarts processes in an order that keeps the installation working.
 import { ColonnadeError } from '@colonnade/contracts';
 import { hasFullDisk } from './hosts/checks.ts';
-import { install, isRunning, readLog, restart, wantedOf } from './hosts/install.ts';
-import { findInstalled, type Installed } from './hosts/installed.ts';
-import type { Release } from './hosts/release.ts';
-import { update } from './hosts/update.ts';
 import {
+  computeDesiredState,
+  installInstance,
+  isRunning,
+  readLog,
+  restartInstance,
+} from './hosts/install.ts';
+import { findInstalled, type InstalledInstance } from './hosts/installed.ts';
+import type { Release } from './hosts/release.ts';
+import { updateInstance } from './hosts/update.ts';
+import {
+  filterReachable,
+  getInstanceName,
+  getStateDir,
   type Installation,
   type Instance,
-  instancesOf,
-  nameOf,
-  reachable,
-  stateDir,
+  listInstances,
 } from './installation.ts';
 import { isNats, isService, SERVICES } from './parts.ts';
-import { retry, tryFor } from './retry.ts';
-import { canReachNats, checkStoring } from './servers/nats.ts';
-import { probe } from './servers/probe.ts';
+import { retry, tryUntilTimeout } from './retry.ts';
+import { canReachNats, checkNatsStorage } from './servers/nats.ts';
+import { probeInstance } from './servers/probe.ts';
 
 export type Rollout = {
   release: Release;
-  installed: readonly Installed[];
+  installed: readonly InstalledInstance[];
   /** Set if a credential changes. A process that still has the old one cannot recover, so nothing waits for it. */
   replacesCredentials: boolean;
 };
@@ -38,7 +44,7 @@ export async function rollOut(
   rollout: Rollout,
   onStarted?: () => Promise<void>,
 ): Promise<void> {
-  const targets = reachable(site, instances);
+  const targets = filterReachable(site, instances);
   const failing = await filterAsync(targets, async (instance) => !(await isWorking(site, instance)));
   const servers = failing.filter(({ part }) => isNats(part) || part === 'mongodb');
   const outOfSpace = await filterAsync(servers, (instance) => hasFullDisk(site, instance));
@@ -58,7 +64,7 @@ export async function rollOut(
   if (outOfSpace[0] !== undefined) throw createFullDiskError(site, outOfSpace[0]);
   await onStarted?.();
   const started = [...stopped, ...stuck];
-  for (const instance of started) await untilReady(site, instance);
+  for (const instance of started) await waitUntilReady(site, instance);
   for (const instance of targets.filter((target) => !started.includes(target)))
     await updateAndWait(site, instance, rollout);
 }
@@ -67,17 +73,17 @@ export async function rollOut(
  * Waits until a process is ready.
  * @throws ColonnadeError `unavailable` with the tail of its log
  */
-export async function untilReady(site: Installation, instance: Instance): Promise<void> {
+export async function waitUntilReady(site: Installation, instance: Instance): Promise<void> {
   await retry(
     site,
     describeInstance(instance),
-    () => probe(site, instance),
+    () => probeInstance(site, instance),
     async () => `. Its log: ${await readLog(site, instance)}`,
   );
 }
 
 function createFullDiskError(site: Installation, instance: Instance): ColonnadeError {
-  const reason = `the disk of ${stateDir(site, instance.part)} is full`;
+  const reason = `the disk of ${getStateDir(site, instance.part)} is full`;
   return new ColonnadeError(
     'unavailable',
     `${describeInstance(instance)} does not work, and ${reason}. Free some space, then apply again`,
@@ -89,8 +95,9 @@ async function startTogether(site: Installation, stopped: readonly Instance[], r
     [...Map.groupBy(stopped, ({ host }) => host)].map(async ([host, hostInstances]) => {
       const started: string[] = [];
       for (const instance of hostInstances)
-        if (await install(site, instance, wantedOf(site, instance, release))) started.push(nameOf(instance));
-      const unchanged = hostInstances.map(nameOf).filter((name) => !started.includes(name));
+        if (await installInstance(site, instance, computeDesiredState(site, instance, release)))
+          started.push(getInstanceName(instance));
+      const unchanged = hostInstances.map(getInstanceName).filter((name) => !started.includes(name));
       if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
       if (unchanged.length > 0) site.say(`${host}: starting or waiting for ${unchanged.join(', ')}`);
     }),
@@ -107,15 +114,15 @@ async function restartStuck(site: Installation, suspects: readonly Instance[], r
   if (suspects.length > 0 && limitMs > 0)
     site.say(`waiting for ${suspects.map(describeInstance).join(', ')}`);
   const failures = await Promise.all(
-    suspects.map((instance) => tryFor(site, limitMs, () => assertWorking(site, instance))),
+    suspects.map((instance) => tryUntilTimeout(site, limitMs, () => assertWorking(site, instance))),
   );
   const stuck = suspects.filter((_, index) => failures[index] !== undefined);
   for (const instance of stuck) {
-    const desired = wantedOf(site, instance, rollout.release);
-    if (!(await install(site, instance, desired))) await restart(site, instance);
+    const desired = computeDesiredState(site, instance, rollout.release);
+    if (!(await installInstance(site, instance, desired))) await restartInstance(site, instance);
     const failure = failures[suspects.indexOf(instance)];
     site.say(
-      `${instance.host}: restarted ${nameOf(instance)} out of turn, because it stayed unready (${failure})`,
+      `${instance.host}: restarted ${getInstanceName(instance)} out of turn, because it stayed unready (${failure})`,
     );
   }
   return stuck;
@@ -129,18 +136,18 @@ async function isRepairCandidate(site: Installation, { part, host }: Instance): 
 /** Updates a working process. Services reconnect after a server restarts, so this also waits for them. */
 async function updateAndWait(site: Installation, instance: Instance, rollout: Rollout): Promise<void> {
   const current = findInstalled(rollout.installed, instance);
-  const desired = wantedOf(site, instance, rollout.release, current);
+  const desired = computeDesiredState(site, instance, rollout.release, current);
   const waitsForServices =
     !isService(instance.part) && !rollout.replacesCredentials && current?.started !== desired.wanted;
-  const services = waitsForServices ? reachable(site, instancesOf(site, SERVICES)) : [];
+  const services = waitsForServices ? filterReachable(site, listInstances(site, SERVICES)) : [];
   const working = await filterAsync(services, (service) => isWorking(site, service));
-  const action = await update(site, instance, desired, current);
+  const action = await updateInstance(site, instance, desired, current);
   if (action === undefined) return;
-  await untilReady(site, instance);
-  site.say(`${instance.host}: ${action} ${nameOf(instance)}`);
+  await waitUntilReady(site, instance);
+  site.say(`${instance.host}: ${action} ${getInstanceName(instance)}`);
   await Promise.all(
     working.map(async (service) => {
-      const failure = await tryFor(site, RECOVERY_TIMEOUT_MS, () => probe(site, service));
+      const failure = await tryUntilTimeout(site, RECOVERY_TIMEOUT_MS, () => probeInstance(site, service));
       if (failure !== undefined)
         site.say(`warning: ${describeInstance(service)} has not recovered yet (${failure})`);
     }),
@@ -149,8 +156,8 @@ async function updateAndWait(site: Installation, instance: Instance, rollout: Ro
 
 /** A lone NATS server that has stopped storing messages still passes its probe. */
 async function assertWorking(site: Installation, instance: Instance): Promise<void> {
-  await probe(site, instance);
-  if (instance.part === 'nats' && !site.isCluster) await checkStoring(site);
+  await probeInstance(site, instance);
+  if (instance.part === 'nats' && !site.isCluster) await checkNatsStorage(site);
 }
 
 /** Checks twice, so that one slow response does not make a working process look down. */
@@ -164,7 +171,7 @@ function isWorking(site: Installation, instance: Instance): Promise<boolean> {
 }
 
 function isOutdated(site: Installation, instance: Instance, { release, installed }: Rollout): boolean {
-  return findInstalled(installed, instance)?.started !== wantedOf(site, instance, release).wanted;
+  return findInstalled(installed, instance)?.started !== computeDesiredState(site, instance, release).wanted;
 }
 
 async function filterAsync(
@@ -175,4 +182,4 @@ async function filterAsync(
   return instances.filter((_, index) => passed[index]);
 }
 
-const describeInstance = (instance: Instance): string => `${nameOf(instance)} on ${instance.host}`;
+const describeInstance = (instance: Instance): string => `${getInstanceName(instance)} on ${instance.host}`;

@@ -6,7 +6,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 
 /** The `secrets` folder next to colonnade.yaml. Existing files are always used, so operators can supply their own. */
-export type Secrets = {
+export type SecretsFolder = {
   path(name: string): string;
   has(name: string): boolean;
   /**
@@ -23,31 +23,31 @@ export type Secrets = {
   rootKey(): string;
 };
 
-export const makeRootKey = (): string => randomBytes(32).toString('base64');
+export const generateRootKey = (): string => randomBytes(32).toString('base64');
 
 /** A wrapped key is binary, so it is passed around as base64. */
 const isBinary = (name: string) => name.endsWith('.wrapped');
 
 /** Ends the advice about a lost file. `deploy recover` reads from hosts, so it cannot help in Kubernetes. */
-export const orRecover = (kubernetes: string | undefined): string =>
+export const formatRecoverHint = (kubernetes: string | undefined): string =>
   kubernetes === undefined ? ', or run "colonnade deploy recover"' : '';
 
 /**
  * @param canCreate false for commands that only use an installation, where a new secret would be useless
  * @param kubernetes the installation's namespace, if it has one
  */
-export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string): Secrets {
+export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string): SecretsFolder {
   const getPath = (name: string) => path.join(dir, name);
   const has = (name: string) => existsSync(getPath(name));
   const put = (name: string, text: string) => {
-    writePrivate(getPath('.gitignore'), '*\n');
-    writePrivate(getPath(name), isBinary(name) ? Buffer.from(text, 'base64') : `${text.trim()}\n`);
+    writePrivateFile(getPath('.gitignore'), '*\n');
+    writePrivateFile(getPath(name), isBinary(name) ? Buffer.from(text, 'base64') : `${text.trim()}\n`);
   };
   const get = (name: string, create = () => randomBytes(32).toString('hex')) => {
     if (!has(name) && !canCreate) {
       throw new ColonnadeError(
         'misconfigured',
-        `${getPath(name)} is missing: restore the folder that "colonnade deploy" wrote${orRecover(kubernetes)}`,
+        `${getPath(name)} is missing: restore the folder that "colonnade deploy" wrote${formatRecoverHint(kubernetes)}`,
       );
     }
     if (!has(name)) put(name, create());
@@ -75,7 +75,8 @@ export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string
         () => `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`,
       ),
     rootKey() {
-      if (has('root-key') || !['root-key.id', 'root-key.age'].some(has)) return get('root-key', makeRootKey);
+      if (has('root-key') || !['root-key.id', 'root-key.age'].some(has))
+        return get('root-key', generateRootKey);
       throw new ColonnadeError(
         'misconfigured',
         `${getPath('root-key')} is protected: run "colonnade deploy apply --recovery-key FILE"`,
@@ -85,7 +86,7 @@ export function openSecrets(dir: string, canCreate: boolean, kubernetes?: string
 }
 
 /** Atomically writes a file that only its owner can read. */
-export function writePrivate(file: string, text: string | Uint8Array, mode = 0o600): void {
+export function writePrivateFile(file: string, text: string | Uint8Array, mode = 0o600): void {
   mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
   replaceFileSync(file, text, { mode });
 }

@@ -2,10 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { splitCertificates } from '@colonnade/service-kit/vitals';
-import { issueSample } from './certificates.ts';
-import { bridgeCertificateOf } from './config/redis.ts';
-import { hostsOf, type Installation, instancesOf } from './installation.ts';
-import type { Secrets } from './secrets.ts';
+import { issueSampleCertificate } from './certificates.ts';
+import { getBridgeCertificateSpec } from './config/redis.ts';
+import { type Installation, listHosts, listInstances } from './installation.ts';
+import type { SecretsFolder } from './secrets.ts';
 
 /** The checks of Python's `ssl.create_default_context`. Expiry is left out, because it has a check of its own. */
 const PYTHON_VERIFY_FLAGS =
@@ -13,17 +13,17 @@ const PYTHON_VERIFY_FLAGS =
 const GENERATED_CA_SUBJECT = /^CN=Colonnade ca(?: \d+)?$/u;
 
 /** Warns if Salt 3008 would reject the operator's CA, or a supplied certificate of a server that masters connect to. */
-export function warnOfRejectedCa(site: Installation): void {
+export function warnAboutRejectedCa(site: Installation): void {
   const { secrets } = site;
   const authorities = splitCertificates(secrets.find('ca.crt') ?? '');
   if (authorities.every((pem) => GENERATED_CA_SUBJECT.test(new X509Certificate(pem).subject))) return;
   const servers = [
-    ...instancesOf(site, ['redis', 'sentinel']).map((instance) => bridgeCertificateOf(instance).name),
-    ...hostsOf(site, 'proxy').map((host) => `proxy-${host}`),
+    ...listInstances(site, ['redis', 'sentinel']).map((instance) => getBridgeCertificateSpec(instance).name),
+    ...listHosts(site, 'proxy').map((host) => `proxy-${host}`),
   ];
   const problems = new Set([
     // OpenSSL checks a CA strictly only as part of a chain, and the first run has not issued anything yet.
-    ...findChainProblems(secrets, 'ca.crt', issueSample(secrets)),
+    ...findChainProblems(secrets, 'ca.crt', issueSampleCertificate(secrets)),
     ...servers.flatMap((name) => findChainProblems(secrets, `${name}.crt`, secrets.find(`${name}.crt`))),
   ]);
   if (problems.size > 0)
@@ -33,7 +33,7 @@ export function warnOfRejectedCa(site: Installation): void {
 }
 
 /** @param file the file to blame for faults of the server's certificate or its intermediates */
-function findChainProblems(secrets: Secrets, file: string, pem: string | undefined): string[] {
+function findChainProblems(secrets: SecretsFolder, file: string, pem: string | undefined): string[] {
   if (pem === undefined) return [];
   const trustArgs = ['-trusted', secrets.path('ca.crt'), '-untrusted', secrets.path(file)];
   const { stderr, error } = spawnSync('openssl', ['verify', ...PYTHON_VERIFY_FLAGS, ...trustArgs], {

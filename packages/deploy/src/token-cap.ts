@@ -1,11 +1,15 @@
 import { BOOTSTRAP_SUB } from '@colonnade/contracts';
-import type { Finding } from './look.ts';
+import type { DoctorFinding } from './look.ts';
 
 /** An item of `GET /tokens`. */
 export type ListedToken = { id: string; sub: string; created_at: string; expires_at: string | null };
 
 /** Lists the API tokens whose lifetime exceeds the current cap. They stay valid, so this is only a warning. */
-export function checkTokenLifetimes(tokens: readonly ListedToken[], maxDays: number, nowMs: number): Finding {
+export function checkTokenLifetimes(
+  tokens: readonly ListedToken[],
+  maxDays: number,
+  nowMs: number,
+): DoctorFinding {
   const check = 'lives of tokens';
   const longLivedTokens = tokens.filter(({ sub, created_at, expires_at }) => {
     const expiresAtMs = expires_at === null ? Number.POSITIVE_INFINITY : Date.parse(expires_at);

@@ -1,14 +1,14 @@
 import type { Vitals } from '@colonnade/contracts';
 import { listCertificatesInUse } from '@colonnade/service-kit/vitals';
-import { hostsOf, type Installation } from './installation.ts';
+import { type Installation, listHosts } from './installation.ts';
 import type { Part } from './parts.ts';
 
 /** Lists the certificates in use that no service ever sees, so that they can be recorded for `colonnade health`. */
-export function listUnseenCertificates(site: Installation): Vitals['certificates'] {
+export function listUnmonitoredCertificates(site: Installation): Vitals['certificates'] {
   const listFiles = (part: Part, prefix: string = part) =>
-    hostsOf(site, part).map((host) => `${prefix}-${host}`);
+    listHosts(site, part).map((host) => `${prefix}-${host}`);
   const listRouteFiles = (part: Part, prefix: string) =>
-    hostsOf(site, part).length > 1 ? [`${prefix}s-ca`, ...listFiles(part, prefix)] : [];
+    listHosts(site, part).length > 1 ? [`${prefix}s-ca`, ...listFiles(part, prefix)] : [];
   const files = [
     ...listFiles('proxy'),
     // In a cluster, the mergers are configured with only the Sentinels' addresses, so they don't check these.

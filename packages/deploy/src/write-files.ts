@@ -2,25 +2,30 @@ import { existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { seedBridgeKey } from './bridge-keys.ts';
-import { filesOf } from './config/files.ts';
-import { runtimeOf } from './hosts/install.ts';
-import { type Installation, instancesOf } from './installation.ts';
-import { isKeyUnused, requireKeptRootKey, UNUSED_KEY, withKeptSecrets } from './kept-secrets.ts';
-import { warnOfOldCa } from './master-trust.ts';
-import { missingNamedFiles } from './named-files.ts';
-import { configDir, SERVICES } from './parts.ts';
-import { hasRootKey, ROOT_KEYS, rootKeyIdOf } from './root-key/keys.ts';
+import { buildInstanceFiles } from './config/files.ts';
+import { getRuntime } from './hosts/install.ts';
+import { type Installation, listInstances } from './installation.ts';
+import {
+  assertRootKeyNotLost,
+  isRootKeyUnused,
+  UNUSED_KEY_ID_FILE,
+  withSecretTracking,
+} from './kept-secrets.ts';
+import { warnAboutOldCa } from './master-trust.ts';
+import { listMissingReferencedFiles } from './named-files.ts';
+import { getConfigDir, SERVICES } from './parts.ts';
+import { getRootKeyId, hasRootKey, ROOT_KEY_NAMES } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
-import { GITOPS, kubernetesFiles } from './runtimes/kubernetes/files.ts';
-import { warnOfFormerKeys } from './runtimes/kubernetes/root-key.ts';
-import { recordedKeyIds } from './runtimes/kubernetes/secrets.ts';
-import { writePrivate } from './secrets.ts';
-import { warnOfRejectedCa } from './strict-ca.ts';
-import { below, type Files } from './text.ts';
+import { buildKubernetesFiles, GITOPS_DIR } from './runtimes/kubernetes/files.ts';
+import { warnAboutPreviousKeys } from './runtimes/kubernetes/root-key.ts';
+import { readRecordedKeyIds } from './runtimes/kubernetes/secrets.ts';
+import { writePrivateFile } from './secrets.ts';
+import { warnAboutRejectedCa } from './strict-ca.ts';
+import { type FileMap, prefixPaths } from './text.ts';
 
 const GITIGNORE_ALL = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
 /** This file gets committed too, so that a clone without `secrets` is not taken for a new installation. */
-const GITIGNORE_SECRETS = `# Written by "colonnade deploy files". Only ${GITOPS} is free of secrets.\n/*\n!/.gitignore\n!/${GITOPS}/\n`;
+const GITIGNORE_SECRETS = `# Written by "colonnade deploy files". Only ${GITOPS_DIR} is free of secrets.\n/*\n!/.gitignore\n!/${GITOPS_DIR}/\n`;
 
 /**
  * Writes a kustomization, or a folder for each host, without contacting any host.
@@ -28,7 +33,11 @@ const GITIGNORE_SECRETS = `# Written by "colonnade deploy files". Only ${GITOPS}
  * @returns the number of files
  * @throws ColonnadeError `misconfigured`, including for a folder that has unrelated files
  */
-export function writeFiles(site: Installation, dir: string, renewed: readonly string[] = []): number {
+export function writeDeploymentFiles(
+  site: Installation,
+  dir: string,
+  renewed: readonly string[] = [],
+): number {
   const gitignoreFile = path.join(dir, '.gitignore');
   const isGenerated =
     existsSync(gitignoreFile) &&
@@ -37,42 +46,42 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
     throw new ColonnadeError('misconfigured', `${dir} has other files: name a new folder`);
   }
   const { kubernetes } = site.description;
-  requireKeptRootKey(site, isGenerated);
+  assertRootKeyNotLost(site, isGenerated);
   checkRootKeys(site);
-  const isNew = isKeyUnused(site) || !ROOT_KEYS.some((name) => hasRootKey(site, name));
+  const isNew = isRootKeyUnused(site) || !ROOT_KEY_NAMES.some((name) => hasRootKey(site, name));
   // Create the root key first, so that a failed first run does not look like a lost key.
   protectRootKeys(site);
-  const keyId = rootKeyIdOf(site);
+  const keyId = getRootKeyId(site);
   // On hosts, `deploy apply` may put the key to use before this command runs again.
-  if (isNew && kubernetes !== undefined) site.secrets.put(UNUSED_KEY, keyId);
+  if (isNew && kubernetes !== undefined) site.secrets.put(UNUSED_KEY_ID_FILE, keyId);
   if (isNew)
     site.say(
       `Creating a new installation, with a new root key in ${site.secrets.path('')}. If you meant to change an existing one, do not use these files: run this command next to its "secrets" folder.`,
     );
-  const files = withKeptSecrets(site, renewed, () => {
+  const files = withSecretTracking(site, renewed, () => {
     seedBridgeKey(site.secrets);
     // No configuration file uses this password, but `deploy provision` does.
     if (site.hosts.length > 1) site.secrets.get('mongodb-admin');
     return Object.entries(
-      kubernetes === undefined ? buildHostFiles(site) : kubernetesFiles(site, kubernetes),
+      kubernetes === undefined ? buildHostFiles(site) : buildKubernetesFiles(site, kubernetes),
     );
   });
-  if (kubernetes !== undefined) warnAboutUnknownKey(site, path.join(dir, GITOPS));
-  writePrivate(gitignoreFile, kubernetes === undefined ? GITIGNORE_ALL : GITIGNORE_SECRETS);
+  if (kubernetes !== undefined) warnAboutUnknownKey(site, path.join(dir, GITOPS_DIR));
+  writePrivateFile(gitignoreFile, kubernetes === undefined ? GITIGNORE_ALL : GITIGNORE_SECRETS);
   // An earlier run may have left services that have moved, or credentials that the hosts no longer get.
   const services = SERVICES.flatMap((service) => [
-    `*${configDir(service)}`,
+    `*${getConfigDir(service)}`,
     `*/etc/systemd/system/colonnade-${service}*.service`,
   ]);
-  for (const name of globSync([...services, `${GITOPS}/*.yaml`], { cwd: dir }))
+  for (const name of globSync([...services, `${GITOPS_DIR}/*.yaml`], { cwd: dir }))
     rmSync(path.join(dir, name), { recursive: true });
-  for (const [name, text] of files) writePrivate(path.join(dir, name), text);
-  site.secrets.remove(UNUSED_KEY);
-  if (kubernetes !== undefined && !isNew) warnOfFormerKeys(site);
-  warnOfOldCa(site);
-  warnOfRejectedCa(site);
+  for (const [name, text] of files) writePrivateFile(path.join(dir, name), text);
+  site.secrets.remove(UNUSED_KEY_ID_FILE);
+  if (kubernetes !== undefined && !isNew) warnAboutPreviousKeys(site);
+  warnAboutOldCa(site);
+  warnAboutRejectedCa(site);
   // Only warn, because the operator's own tools may supply the file.
-  for (const name of missingNamedFiles(site))
+  for (const name of listMissingReferencedFiles(site))
     site.say(`warning: colonnade.yaml names ${name}, which is missing`);
   return files.length;
 }
@@ -82,16 +91,16 @@ function warnAboutUnknownKey(site: Installation, gitops: string): void {
   const file = path.join(gitops, 'crypto-kms.yaml');
   if (!existsSync(file)) return;
   const id = /secretName: ["']?crypto-kms-(\w+)/u.exec(readFileSync(file, 'utf8'))?.[1];
-  if (id === undefined || recordedKeyIds(site).includes(id)) return;
+  if (id === undefined || readRecordedKeyIds(site).includes(id)) return;
   site.say(
     `warning: ${gitops} was written with another root key (${id}), which ${site.secrets.path('')} has no record of. Unless you meant to replace that installation, do not commit or apply these files: undo the changes, restore its "secrets" folder, and run this command again`,
   );
 }
 
-function buildHostFiles(site: Installation): Files {
-  const folders = instancesOf(site).flatMap((instance) => [
-    below(instance.host + configDir(instance.part), filesOf(site, instance)),
-    below(instance.host, runtimeOf(site, instance.host).files(instance, '/opt/colonnade')),
+function buildHostFiles(site: Installation): FileMap {
+  const folders = listInstances(site).flatMap((instance) => [
+    prefixPaths(instance.host + getConfigDir(instance.part), buildInstanceFiles(site, instance)),
+    prefixPaths(instance.host, getRuntime(site, instance.host).files(instance, '/opt/colonnade')),
   ]);
   return Object.assign({}, ...folders);
 }

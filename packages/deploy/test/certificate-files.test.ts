@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { inDays, makeCa } from '../../../services/tls-rotator/test/pki.ts';
+import { createTestCa, formatDaysFromNow } from '../../../services/tls-rotator/test/pki.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { checkCertificates, LIST_CERTIFICATES, splitListing } from '../src/certificate-files.ts';
+import {
+  checkCertificates,
+  LIST_CERTIFICATES_COMMAND,
+  parseCertificateListing,
+} from '../src/certificate-files.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -17,7 +21,8 @@ test('names the file of the certificate that expires first, and advises by who s
   sh(`mkdir nats pillar-api
 new() { openssl req -x509 -newkey ed25519 -nodes -keyout key -days $1 -subj /CN=$2; }
 printf %s "$(new 400 long)" >nats/ca.crt; { new 400 long; new 20 short; } >pillar-api/issuer-ca.crt`);
-  const check = (days: number) => checkCertificates(splitListing(sh(LIST_CERTIFICATES), dir.path), days);
+  const check = (days: number) =>
+    checkCertificates(parseCertificateListing(sh(LIST_CERTIFICATES_COMMAND), dir.path), days);
   assert.match(check(10), /^valid for (?:19|20) more days$/u);
   assert.throws(
     () => check(30),
@@ -31,10 +36,10 @@ test('a short-lived certificate fails only once its renewal is overdue, and hide
   skip,
 }, async () => {
   await using dir = await tempDir('certificate-files');
-  const ca = makeCa(dir.path, 'ca');
+  const ca = createTestCa(dir.path, 'ca');
   const issueFile = (name: string, from: number, to: number) => ({
     name,
-    pem: ca.issue(name, { notBefore: inDays(from), notAfter: inDays(to) }).cert,
+    pem: ca.issue(name, { notBefore: formatDaysFromNow(from), notAfter: formatDaysFromNow(to) }).cert,
   });
   const onSchedule = issueFile('weekly', -4, 3);
   assert.match(checkCertificates([onSchedule], 30), /^valid for [23] more days$/u);
@@ -44,8 +49,11 @@ test('a short-lived certificate fails only once its renewal is overdue, and hide
 
 test('an expired CA fails only if it issued the certificate beside it', { skip }, async (t) => {
   await using dir = await tempDir('certificate-files');
-  const [issuer, unrelated] = [makeCa(dir.path, 'issuer'), makeCa(dir.path, 'unrelated')];
-  const { cert } = issuer.issue('server', { notBefore: inDays(-1), notAfter: inDays(400) });
+  const [issuer, unrelated] = [createTestCa(dir.path, 'issuer'), createTestCa(dir.path, 'unrelated')];
+  const { cert } = issuer.issue('server', {
+    notBefore: formatDaysFromNow(-1),
+    notAfter: formatDaysFromNow(400),
+  });
   const later = Date.now() + 40 * 86_400_000;
   t.mock.method(Date, 'now', () => later);
   const checkWith = (ca: string) => checkCertificates([{ name: 'chain.crt', pem: cert + ca }], 30);

@@ -7,11 +7,11 @@ import { after, test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { tempDir } from '../../../test/support/temp.ts';
 import { seedBridgeKey } from '../src/bridge-keys.ts';
-import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
-import { filesOf } from '../src/config/files.ts';
-import { credentialsIn } from '../src/credentials.ts';
-import { droppedHosts, type Installed } from '../src/hosts/installed.ts';
-import { instancesOf, openInstallation } from '../src/installation.ts';
+import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { extractCredentials } from '../src/credentials.ts';
+import { type InstalledInstance, listDroppedHosts } from '../src/hosts/installed.ts';
+import { listInstances, openInstallation } from '../src/installation.ts';
 import { renewSecrets, requireRenewable } from '../src/renew.ts';
 
 const dir = await tempDir('credentials');
@@ -32,12 +32,12 @@ const site = open('a.example, b.example, c.example, d.example');
 const { secrets } = site;
 seedBridgeKey(secrets);
 secrets.get('mongodb-admin');
-const installed: Installed[] = instancesOf(site).map((instance) => ({
+const installed: InstalledInstance[] = listInstances(site).map((instance) => ({
   ...instance,
-  files: filesOf(site, instance),
+  files: buildInstanceFiles(site, instance),
   started: '',
 }));
-const credentials = heldCredentials(site, installed);
+const credentials = listInstalledCredentials(site, installed);
 const names = readdirSync(secrets.path('')).filter((name) => name !== '.gitignore');
 const NO_DIFFERENCES = { lost: [], changed: [], notes: [] };
 
@@ -70,8 +70,8 @@ test('reports a missing credential as lost, and any other missing file in a note
 test('an old bridge key and a client secret that the hosts still hold may be removed', () => {
   const host = 'a.example';
   const removed = [
-    ...credentialsIn({ part: 'pillar-merger', host }, { 'old-bridge-key': 'former' }),
-    ...credentialsIn({ part: 'pillar-api', host }, { 'oidc-client-secret': 'former' }),
+    ...extractCredentials({ part: 'pillar-merger', host }, { 'old-bridge-key': 'former' }),
+    ...extractCredentials({ part: 'pillar-api', host }, { 'oidc-client-secret': 'former' }),
   ];
   assert.equal(removed.length, 2);
   assert.deepEqual(compareSecrets(site, [...credentials, ...removed]), NO_DIFFERENCES);
@@ -107,8 +107,8 @@ test("recovers every file from the hosts, except the operator's and the CAs' key
 });
 
 test("finds a dropped host in the proxies' configuration", () => {
-  assert.deepEqual(droppedHosts(site, installed), []);
-  assert.deepEqual(droppedHosts(open('a.example, b.example, c.example'), installed), ['d.example']);
+  assert.deepEqual(listDroppedHosts(site, installed), []);
+  assert.deepEqual(listDroppedHosts(open('a.example, b.example, c.example'), installed), ['d.example']);
 });
 
 test('explains why a file cannot be renewed', () => {
@@ -130,7 +130,7 @@ test('explains why a file cannot be renewed', () => {
 test('a renewed CA file verifies both old and new certificates', () => {
   const previousCa = secrets.get('ca.crt');
   renewSecrets(secrets, ['ca.key', 'proxy-a.example.key']);
-  filesOf(site, { part: 'proxy', host: 'a.example' });
+  buildInstanceFiles(site, { part: 'proxy', host: 'a.example' });
   const verify = (ca: string, name: string) =>
     execFileSync('openssl', ['verify', '-CAfile', secrets.path(ca), secrets.path(name)], { stdio: 'pipe' });
   verify('ca.crt', 'proxy-a.example.crt');

@@ -3,14 +3,14 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
-import { readDescription } from '../src/description.ts';
+import { readDeployConfig } from '../src/description.ts';
 
 test('names the mistakes in colonnade.yaml that are hard to see', async () => {
   await using dir = await tempDir('description');
   const file = path.join(dir.path, 'colonnade.yaml');
   const read = (text: string) => {
     writeFileSync(file, text);
-    return readDescription(file);
+    return readDeployConfig(file);
   };
   assert.throws(() => read('hosts: [a]\rexchange: true\r'), /ends with CR alone.*\(line 1\)/u);
   assert.throws(() => read('hosts: [a]\ninstances:\n\u00a0\u00a0pillar-api: 2\n'), /no-break.*\(line 3\)/u);

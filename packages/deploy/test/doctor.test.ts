@@ -6,13 +6,13 @@ import { test } from 'node:test';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { checkRedisUsers, checkStream } from '../src/doctor.ts';
 import { listHealthProblems } from '../src/health-problems.ts';
-import { judgeSwap } from '../src/hosts/checks.ts';
-import { judgePaths } from '../src/hosts/paths.ts';
+import { evaluateSwap } from '../src/hosts/checks.ts';
+import { evaluateConnectivity } from '../src/hosts/paths.ts';
 import type { Installation } from '../src/installation.ts';
 import { withDuration } from '../src/look.ts';
-import { judgeSealing } from '../src/plain-masters.ts';
-import { reasonsIn } from '../src/servers/http.ts';
-import { judgeNatsVersion } from '../src/servers/nats.ts';
+import { evaluateSealing } from '../src/plain-masters.ts';
+import { describeReadinessFailures } from '../src/servers/http.ts';
+import { requireSupportedNatsVersion } from '../src/servers/nats.ts';
 import { checkTokenLifetimes } from '../src/token-cap.ts';
 
 test('reports a late answer as slow, and a timeout as possibly slow', () => {
@@ -35,8 +35,14 @@ test('gives only the reasons of a service that is not ready', () => {
     { name: 'nats', ok: true },
     { name: 'fitness', ok: false, reason: 'the clock is wrong' },
   ];
-  assert.equal(reasonsIn(JSON.stringify({ ok: false, checks })), 'fitness: the clock is wrong');
-  assert.equal(reasonsIn('{"detail":"a backup is running"}\n'), '{"detail":"a backup is running"}');
+  assert.equal(
+    describeReadinessFailures(JSON.stringify({ ok: false, checks })),
+    'fitness: the clock is wrong',
+  );
+  assert.equal(
+    describeReadinessFailures('{"detail":"a backup is running"}\n'),
+    '{"detail":"a backup is running"}',
+  );
 });
 
 test('advises only "deploy master" for a master without a Redis user', () => {
@@ -58,8 +64,8 @@ test("fails above 80 % of a stream that refuses messages when full, with health'
 
 test('warns about swap, unless it is in memory', () => {
   const zram = 'Filename Type Size Used Priority\n/dev/zram0 partition 8388604 0 100';
-  assert.deepEqual(judgeSwap(zram), { ok: true, detail: 'none on disk' });
-  const { ok, warning, detail } = judgeSwap(
+  assert.deepEqual(evaluateSwap(zram), { ok: true, detail: 'none on disk' });
+  const { ok, warning, detail } = evaluateSwap(
     `${zram}\n/dev/sda2 partition 1024 0 -2\n/swapfile file 1024 0 -3`,
   );
   assert.deepEqual([ok, warning], [true, true]);
@@ -68,28 +74,28 @@ test('warns about swap, unless it is in memory', () => {
 
 test('a cluster needs nats-server 2.15.3, and a single server does not', () => {
   for (const version of ['2.15.3', '2.15.10', '2.16.0', '3.0.0'])
-    assert.equal(judgeNatsVersion(version, true), version);
+    assert.equal(requireSupportedNatsVersion(version, true), version);
   for (const version of ['2.9.25', '2.12.1', '2.15.2', '2.15.3-RC.1'])
-    assert.throws(() => judgeNatsVersion(version, true), /install 2\.15\.3 or later/u, version);
-  assert.equal(judgeNatsVersion('2.11.0', false), '2.11.0');
+    assert.throws(() => requireSupportedNatsVersion(version, true), /install 2\.15\.3 or later/u, version);
+  assert.equal(requireSupportedNatsVersion('2.11.0', false), '2.11.0');
 });
 
 test('warns about a master that sent any merger a plain request within the last day', () => {
   const line = (master: string, day: number) =>
     `colonnade_merger_last_plain_request_timestamp_seconds{master="${master}",service="pillar-merger"} ${day * 86_400}\n`;
   const metrics = line('west', 9.5) + line('east', 8) + line('west', 1);
-  const [finding, ...others] = judgeSealing(metrics, 10 * 86_400_000);
+  const [finding, ...others] = evaluateSealing(metrics, 10 * 86_400_000);
   assert.deepEqual([finding?.ok, finding?.warning, others], [true, true, []]);
   assert.match(String(finding?.detail), /^west sends plain requests, the last at 1970-01-10T12:00/u);
-  assert.equal(judgeSealing(metrics, 11 * 86_400_000)[0]?.warning, undefined);
+  assert.equal(evaluateSealing(metrics, 11 * 86_400_000)[0]?.warning, undefined);
 });
 
 test("warns while any merger answers on Salt.Box's channel", () => {
   const channel = (value: number) => `colonnade_merger_salt_box_enabled{service="pillar-merger"} ${value}\n`;
-  const [finding, ...others] = judgeSealing(channel(0) + channel(1), 0);
+  const [finding, ...others] = evaluateSealing(channel(0) + channel(1), 0);
   assert.deepEqual([finding?.warning, others], [true, []]);
   assert.match(String(finding?.detail), /Salt\.Box's channel/u);
-  assert.equal(judgeSealing(channel(0), 0)[0]?.warning, undefined);
+  assert.equal(evaluateSealing(channel(0), 0)[0]?.warning, undefined);
 });
 
 test('valid tokens that outlive the cap are listed, except the bootstrap token', () => {
@@ -130,7 +136,7 @@ test("health's problems are warnings, and so is the lack of a report", async () 
 
 test('names the hosts that cannot reach each other, and does not blame a path for a stopped proxy', () => {
   const evaluate = (a: string, b: string, c: string) =>
-    judgePaths(new Map(Object.entries({ a, b, c }).map(([host, reached]) => [host, [...reached]])));
+    evaluateConnectivity(new Map(Object.entries({ a, b, c }).map(([host, reached]) => [host, [...reached]])));
   assert.equal(evaluate('abc', 'abc', 'abc').detail, 'every host reaches the others');
   assert.match(evaluate('ac', 'bc', 'abc').detail, /^a and b cannot reach each other: see /u);
   assert.match(evaluate('abc', 'abc', 'bc').detail, /^c cannot reach a: /u);

@@ -7,23 +7,23 @@ import { type TestContext, test } from 'node:test';
 import {
   ColonnadeError,
   encodeTree,
-  joinOrder,
+  joinKeyOrder,
   joinOutline,
   pillarAad,
   ROOT_TGT_ID,
   zEnc,
 } from '@colonnade/contracts';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { fixedKeys, openValue, sealValue } from '@colonnade/keyring';
-import { findForTests, skipWithout } from '../../../test/support/servers.ts';
+import { createFixedKeys, openValue, sealValue } from '@colonnade/keyring';
+import { findTestServer, skipWithout } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { isDamage } from '../src/backup/damage.ts';
+import { isDamageError } from '../src/backup/damage.ts';
 import { drillBackup } from '../src/backup/drill.ts';
-import { ESTATE, LAST_PROVEN, writeManifest } from '../src/backup/manifest.ts';
-import { decryptAll } from '../src/backup/prove.ts';
+import { ESTATE_FILE, LAST_PROVEN_BACKUP_FILE, writeManifest } from '../src/backup/manifest.ts';
+import { decryptAllSecrets } from '../src/backup/prove.ts';
 import { openInstallation } from '../src/index.ts';
 import { readOutput, startProgram } from '../src/program.ts';
-import { digest } from '../src/text.ts';
+import { computeDigest } from '../src/text.ts';
 
 const CREATED_AT = '2026-01-31T12:00:00.000Z';
 const needsNats = { skip: await skipWithout('nats') };
@@ -37,7 +37,7 @@ async function prepare(t: TestContext, corrupt: (estate: string) => Promise<void
     Object.assign(process.env, env);
     await temp[Symbol.asyncDispose]();
   });
-  process.env.PATH = `${path.dirname((await findForTests('nats')).path)}${path.delimiter}${env.PATH}`;
+  process.env.PATH = `${path.dirname((await findTestServer('nats')).path)}${path.delimiter}${env.PATH}`;
   const description = path.join(temp.path, 'colonnade.yaml');
   await writeFile(description, 'hosts: [a.example]\nrelease: r.tar.gz\n');
   const stop = new AbortController();
@@ -48,14 +48,20 @@ async function prepare(t: TestContext, corrupt: (estate: string) => Promise<void
     createSecrets: true,
   });
   const dir = path.join(temp.path, 'backup');
-  const estate = path.join(dir, ESTATE);
+  const estate = path.join(dir, ESTATE_FILE);
   await mkdir(dir);
   await (await openSqliteStore({ path: estate }))[Symbol.asyncDispose]();
   await corrupt(estate);
-  const root_key = digest(site.secrets.rootKey());
+  const root_key = computeDigest(site.secrets.rootKey());
   await writeManifest(dir, { version: '0', created_at: CREATED_AT, root_key, streams: [] });
-  site.secrets.put(LAST_PROVEN, CREATED_AT);
-  return { site, dir, estate, stop, isProven: () => site.secrets.find(LAST_PROVEN) === CREATED_AT };
+  site.secrets.put(LAST_PROVEN_BACKUP_FILE, CREATED_AT);
+  return {
+    site,
+    dir,
+    estate,
+    stop,
+    isProven: () => site.secrets.find(LAST_PROVEN_BACKUP_FILE) === CREATED_AT,
+  };
 }
 
 test('an unusable temporary folder fails the test restore but keeps the proof', needsNats, async (t) => {
@@ -125,13 +131,13 @@ test('a backup without keys loses its proof', needsNats, async (t) => {
 
 test('decrypts structured values and secrets with ordered keys', async () => {
   await using temp = await tempDir('drill');
-  const estate = path.join(temp.path, ESTATE);
-  const keys = fixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
+  const estate = path.join(temp.path, ESTATE_FILE);
+  const keys = createFixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
   const mutations = ['outline', 'ordered'].map((name) => {
     const identity = { tgtType: 'root', tgtId: ROOT_TGT_ID, pillarenv: 'base', name } as const;
     const enc = encodeTree(zEnc, sealValue(keys, pillarAad(identity), { a: 1n, b: 2n }));
     const value =
-      name === 'outline' ? joinOutline(enc, { value: 1n, hidden: true }) : joinOrder(enc, 'n 1,0');
+      name === 'outline' ? joinOutline(enc, { value: 1n, hidden: true }) : joinKeyOrder(enc, 'n 1,0');
     return {
       kind: 'pillar.create',
       record: { pid: randomUUID(), ...identity, value, isSecret: true },
@@ -141,15 +147,15 @@ test('decrypts structured values and secrets with ordered keys', async () => {
     await using store = await openSqliteStore({ path: estate });
     await store.write({ by: 'ann', atMs: 0, mutations, events: [] });
   }
-  assert.equal(await decryptAll(estate, (aad, sealed) => void openValue(keys, aad, sealed)), 4);
+  assert.equal(await decryptAllSecrets(estate, (aad, sealed) => void openValue(keys, aad, sealed)), 4);
 });
 
 test('counts a broken archive as damage, but not a full disk, a missing program or an unknown error', async () => {
   const captureError = (program: string) =>
     readOutput(startProgram(program, ['-tzf', import.meta.filename], {})).catch((error: unknown) => error);
-  assert.equal(isDamage(await captureError('tar')), true);
+  assert.equal(isDamageError(await captureError('tar')), true);
   const emptySnapshot = new ColonnadeError('unavailable', 'NATS refuses a restore: restore failed: EOF');
-  assert.equal(isDamage(emptySnapshot), true);
+  assert.equal(isDamageError(emptySnapshot), true);
   const otherErrors = [
     await captureError('no-such-program'),
     new ColonnadeError('unavailable', 'the disk that holds the estate file is full'),
@@ -157,5 +163,5 @@ test('counts a broken archive as damage, but not a full disk, a missing program 
     new ColonnadeError('unavailable', 'tar: audit.log: Cannot write: No space left on device'),
     new Error('timeout'),
   ];
-  assert.deepEqual(otherErrors.filter(isDamage), []);
+  assert.deepEqual(otherErrors.filter(isDamageError), []);
 });

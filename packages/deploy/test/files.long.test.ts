@@ -4,21 +4,21 @@ import { X509Certificate } from 'node:crypto';
 import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { createBridgeKey, publicBridgeKey, zSignInSettings } from '@colonnade/contracts';
+import { createBridgeKey, derivePublicBridgeKey, zSignInSettings } from '@colonnade/contracts';
 import { parse, parseAllDocuments } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
-import { FOLDERS } from '../src/backup/manifest.ts';
-import { filesOf } from '../src/config/files.ts';
-import { wantedOf } from '../src/hosts/install.ts';
+import { STATE_FOLDER_SERVICES } from '../src/backup/manifest.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { computeDesiredState } from '../src/hosts/install.ts';
 import { prepareSecrets } from '../src/hosts/prepare.ts';
-import { refusesKernel } from '../src/hosts/requirements.ts';
-import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
-import { type Instance, instancesOf, nameOf } from '../src/installation.ts';
-import { bridgeKeyOf } from '../src/masters.ts';
-import { scrapeFile } from '../src/operator-files.ts';
+import { isKernelIncompatible } from '../src/hosts/requirements.ts';
+import { openInstallation, runDoctor, verifyBackup, writeDeploymentFiles } from '../src/index.ts';
+import { getInstanceName, type Instance, listInstances } from '../src/installation.ts';
+import { findMasterBridgeKey } from '../src/masters.ts';
+import { renderScrapeConfig } from '../src/operator-files.ts';
 import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, type Service, STATE_ROOT } from '../src/parts.ts';
-import { writePrivate } from '../src/secrets.ts';
-import { digest, type Files } from '../src/text.ts';
+import { writePrivateFile } from '../src/secrets.ts';
+import { computeDigest, type FileMap } from '../src/text.ts';
 
 const ONE_HOST = 'hosts: [a.example]\nrelease: r.tar.gz\n';
 const THREE_HOSTS = 'hosts: [a.example, b.example, c.example]\nrelease: r.tar.gz\n';
@@ -39,7 +39,7 @@ async function createSite(t: TestContext, text: string, createSecrets = true) {
 async function writeSite(t: TestContext, text: string) {
   const site = await createSite(t, text);
   const dir = path.join(site.dir, 'out');
-  writeFiles(site, dir);
+  writeDeploymentFiles(site, dir);
   return (name: string) => readFileSync(path.join(dir, name), 'utf8');
 }
 
@@ -94,7 +94,7 @@ test('rejects an invalid colonnade.yaml and says what is expected', async (t) =>
 
 test('passes settings to a service verbatim, even from a file with a BOM and CRLF', async (t) => {
   const text = `\ufeff${ONE_HOST}settings:\n  all: {A: 1.10, B: x}\n  pillar-api:\n    B: it's $HOME "ä"\n`;
-  const { start = '' } = filesOf(await createSite(t, text.replaceAll('\n', '\r\n')), {
+  const { start = '' } = buildInstanceFiles(await createSite(t, text.replaceAll('\n', '\r\n')), {
     part: 'pillar-api',
     host,
   });
@@ -103,7 +103,7 @@ test('passes settings to a service verbatim, even from a file with a BOM and CRL
     `1.10|it's $HOME "ä"\n`,
   );
   const moved = await createSite(t, `${ONE_HOST}settings: {all: {STORE_URL: x}}`);
-  assert.throws(() => filesOf(moved, { part: 'pillar-api', host }), /remove STORE_URL/u);
+  assert.throws(() => buildInstanceFiles(moved, { part: 'pillar-api', host }), /remove STORE_URL/u);
 });
 
 test('sign_in reaches pillar-api and crypto-kms in every runtime, and the client secret only pillar-api', async (t) => {
@@ -116,12 +116,12 @@ sign_in:
     const site = await createSite(t, runtime + signIn);
     site.secrets.put('oidc-client-secret', 'from-the-issuer');
     const listServicesWithFile = (file: string) =>
-      SERVICES.filter((part) => file in filesOf(site, { part, host })).sort();
+      SERVICES.filter((part) => file in buildInstanceFiles(site, { part, host })).sort();
     assert.deepEqual(
       [listServicesWithFile('sign-in'), listServicesWithFile('oidc-client-secret')],
       [['crypto-kms', 'pillar-api'], ['pillar-api']],
     );
-    const files = filesOf(site, { part: 'crypto-kms', host });
+    const files = buildInstanceFiles(site, { part: 'crypto-kms', host });
     assert.match(files.start ?? '', /^export SIGN_IN_FILE=.*\/sign-in$/mu);
     const { url, max_token_days, people, ci } = zSignInSettings.parse(JSON.parse(files['sign-in'] ?? ''));
     assert.deepEqual(
@@ -133,7 +133,7 @@ sign_in:
 
 test('creates secrets once, and reissues a certificate before it expires', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
-  const nats = () => filesOf(site, { part: 'nats', host });
+  const nats = () => buildInstanceFiles(site, { part: 'nats', host });
   const first = nats();
   assert.deepEqual(nats(), first);
   const certificate = (name: string) => new X509Certificate(first[name] ?? '');
@@ -147,7 +147,7 @@ test('creates secrets once, and reissues a certificate before it expires', async
   );
   rmSync(site.secrets.path('ca.key'));
   assert.throws(
-    () => filesOf(site, { part: 'redis', host }),
+    () => buildInstanceFiles(site, { part: 'redis', host }),
     /provide .*redis-a\.example\.crt.*DNS:a\.example,DNS:colonnade-bridge/u,
   );
 });
@@ -161,11 +161,12 @@ test('a backup has the state of every part', async (t) => {
   );
   // A service can only write under STATE_ROOT, and only learns that path from a setting.
   const site = await createSite(t, ONE_HOST);
-  const outsideFolders = SERVICES.filter((part) => !FOLDERS.some((service) => service === part)).flatMap(
-    (part) =>
-      String(filesOf(site, { part, host }).start)
-        .split('\n')
-        .filter((line) => line.includes(STATE_ROOT) || line.includes('KMS_STATE=')),
+  const outsideFolders = SERVICES.filter(
+    (part) => !STATE_FOLDER_SERVICES.some((service) => service === part),
+  ).flatMap((part) =>
+    String(buildInstanceFiles(site, { part, host }).start)
+      .split('\n')
+      .filter((line) => line.includes(STATE_ROOT) || line.includes('KMS_STATE=')),
   );
   const estate = `export STORE_URL='sqlite://${STATE_ROOT}/pillar-api/estate.db'`;
   const copyOfStream = ["export KMS_STATE='stream'", `export KMS_STATE_DIR='${STATE_ROOT}/crypto-kms'`];
@@ -174,7 +175,9 @@ test('a backup has the state of every part', async (t) => {
 
 test('Redis has the settings of infra/redis', async (t) => {
   const generated =
-    filesOf(await createSite(t, THREE_HOSTS), { part: 'redis', host })['redis.conf']?.split('\n') ?? [];
+    buildInstanceFiles(await createSite(t, THREE_HOSTS), { part: 'redis', host })['redis.conf']?.split(
+      '\n',
+    ) ?? [];
   const shipped = readFileSync(new URL('../../../infra/redis/redis.conf', import.meta.url), 'utf8').split(
     '\n',
   );
@@ -186,8 +189,8 @@ test('Redis has the settings of infra/redis', async (t) => {
 
 test('commands reject a folder that they did not create', async (t) => {
   const site = await createSite(t, ONE_HOST, false);
-  assert.throws(() => writeFiles(site, site.dir), /has other files/u);
-  await assert.rejects(examine(site, 1000), /admin-token is missing/u);
+  assert.throws(() => writeDeploymentFiles(site, site.dir), /has other files/u);
+  await assert.rejects(runDoctor(site, 1000), /admin-token is missing/u);
   await assert.rejects(verifyBackup(site.dir), /not a complete backup/u);
 });
 
@@ -230,13 +233,13 @@ test('containers ask for 65,536 open files, unless open_files says otherwise', a
 test('NATS reloads if only its permissions or certificates changed, and restarts for any other change', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const nats = { part: 'nats', host } as const;
-  const { files, units } = wantedOf(site, nats, { folder: '/' });
-  const canReloadAfter = (changed: Files, startedWith: object = units) => {
+  const { files, units } = computeDesiredState(site, nats, { folder: '/' });
+  const canReloadAfter = (changed: FileMap, startedWith: object = units) => {
     const current = {
       files: { ...files, ...changed },
-      started: digest([{ ...files, ...changed }, startedWith]),
+      started: computeDigest([{ ...files, ...changed }, startedWith]),
     };
-    return wantedOf(site, nats, { folder: '/' }, current).reloads;
+    return computeDesiredState(site, nats, { folder: '/' }, current).reloads;
   };
   const editConfig = (pattern: RegExp, text: string) => ({
     'nats.conf': files['nats.conf']?.replace(pattern, text) ?? '',
@@ -264,7 +267,7 @@ test('without instances, every runtime keeps the placement of earlier releases',
   const getPlacement = async (text: string) => {
     const site = await createSite(t, text);
     const listShortHosts = (part: Service) =>
-      instancesOf(site, [part]).map((instance) => instance.host.split('.')[0]);
+      listInstances(site, [part]).map((instance) => instance.host.split('.')[0]);
     return SERVICES.map((part) => listShortHosts(part).join(' '));
   };
   for (const runtime of ['', 'image: i']) {
@@ -292,15 +295,15 @@ test('instances places services under systemd and Compose without changing the f
   const site = await createSite(t, hosts + instances);
   const out = path.join(site.dir, 'out');
   const before = { ...site, description: { ...site.description, instances: {} } };
-  writeFiles(before, out);
-  writeFiles(site, out);
+  writeDeploymentFiles(before, out);
+  writeDeploymentFiles(site, out);
   const getDigest = (installation: typeof site, instance: Instance) =>
-    wantedOf(installation, instance, { folder: '/' }).wanted;
-  const restarted = instancesOf(before).filter(
+    computeDesiredState(installation, instance, { folder: '/' }).wanted;
+  const restarted = listInstances(before).filter(
     (instance) => getDigest(before, instance) !== getDigest(site, instance),
   );
   assert.deepEqual(
-    restarted.map((instance) => `${instance.host}: ${nameOf(instance)}`),
+    restarted.map((instance) => `${instance.host}: ${getInstanceName(instance)}`),
     ['d: proxy', 'a: hook-runner'],
   );
   const read = (name: string) => readFileSync(path.join(out, name), 'utf8');
@@ -320,7 +323,7 @@ test('instances places services under systemd and Compose without changing the f
   assert.match(read('a/etc/colonnade/hook-runner/start'), /HOOKS_FAILOVER='first'/u);
   assert.match(read('b/etc/colonnade/hook-runner/start'), /HOOKS_FAILOVER='standby'/u);
   assert.doesNotMatch(read('d/etc/colonnade/proxy/haproxy.cfg'), /server local/u);
-  const targets = parse(scrapeFile(site)).scrape_configs.map(
+  const targets = parse(renderScrapeConfig(site)).scrape_configs.map(
     (job: { static_configs: [{ targets: string[] }] }) => job.static_configs[0].targets.join(' '),
   );
   assert.deepEqual(targets.slice(2), ['a:8443 b:8443 c:8443', 'b:9083 d:9083 d:9183', 'a:8086 b:8086']);
@@ -353,8 +356,9 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
 
 test("a new hook-runner gets the shipped refresh hook along with the operator's hooks", async (t) => {
   const site = await createSite(t, ONE_HOST);
-  writePrivate(path.join(site.dir, 'hooks.d/policy-generation-finished/60-own'), '#!/bin/sh\n', 0o700);
-  const copy = String(filesOf(site, { part: 'hook-runner', host }).start).match(/^\[ -d .*/gmu) ?? [];
+  writePrivateFile(path.join(site.dir, 'hooks.d/policy-generation-finished/60-own'), '#!/bin/sh\n', 0o700);
+  const copy =
+    String(buildInstanceFiles(site, { part: 'hook-runner', host }).start).match(/^\[ -d .*/gmu) ?? [];
   const HOOKS_DIR = path.join(site.dir, 'state');
   const cwd = new URL('../../..', import.meta.url);
   execFileSync('sh', ['-ec', copy.join('\n')], { cwd, env: { PATH: process.env.PATH, HOOKS_DIR } });
@@ -376,7 +380,7 @@ test('no host file keeps the default of a port that colonnade.yaml changes', asy
   const names = Object.keys(PORT_NAMES);
   const ports = names.map((name, index) => `${name}: ${name === 'api' ? 443 : 40_000 + index}`).join(', ');
   const site = await createSite(t, `${THREE_HOSTS}exchange: true\nports: {${ports}}`);
-  const files = PARTS.flatMap((part) => Object.entries(filesOf(site, { part, host })));
+  const files = PARTS.flatMap((part) => Object.entries(buildInstanceFiles(site, { part, host })));
   const text = files
     .flatMap(([name, content]) => (/^start$|\.(?:conf|cfg)$/u.test(name) ? content : []))
     .join('\n');
@@ -384,19 +388,19 @@ test('no host file keeps the default of a port that colonnade.yaml changes', asy
     assert.doesNotMatch(text, new RegExp(`\\b${port}\\b`, 'u'));
   for (const port of Object.values(site.ports)) assert.match(text, new RegExp(`\\b${port}\\b`, 'u'));
   assert.equal(site.url, 'https://a.example:443');
-  assert.match(scrapeFile(site), /a\.example:443/u);
+  assert.match(renderScrapeConfig(site), /a\.example:443/u);
 });
 
 test('all servers but MongoDB get the addresses of named hosts, and Valkey gets its own setting', async (t) => {
   const site = await createSite(t, THREE_HOSTS);
-  const before = wantedOf(site, { part: 'sentinel', host }, { folder: '/' });
+  const before = computeDesiredState(site, { part: 'sentinel', host }, { folder: '/' });
   site.facts.set(host, {
     redisVersion: 'Valkey server v=9.1.0 sha=0:0',
     addresses: new Map([['b.example', '192.0.2.2']]),
   });
-  assert.equal(wantedOf(site, { part: 'mongodb', host }, { folder: '/' }).files.hosts, undefined);
+  assert.equal(computeDesiredState(site, { part: 'mongodb', host }, { folder: '/' }).files.hosts, undefined);
   for (const part of ['sentinel', 'redis', 'nats', 'proxy'] as const) {
-    const { files, units, wanted } = wantedOf(site, { part, host }, { folder: '/' });
+    const { files, units, wanted } = computeDesiredState(site, { part, host }, { folder: '/' });
     assert.match(String(files.hosts), /^192\.0\.2\.2 b\.example$/mu);
     assert.ok(
       Object.values(units).join().includes(`BindReadOnlyPaths=/etc/colonnade/${part}/hosts:/etc/hosts`),
@@ -404,25 +408,25 @@ test('all servers but MongoDB get the addresses of named hosts, and Valkey gets 
     assert.notEqual(wanted, before.wanted);
   }
   assert.match(
-    String(filesOf(site, { part: 'proxy', host })['haproxy.cfg']),
+    String(buildInstanceFiles(site, { part: 'proxy', host })['haproxy.cfg']),
     /c\.example:8444 .* init-addr libc,none$/mu,
   );
   assert.match(
-    String(filesOf(site, { part: 'redis', host })['redis.conf']),
+    String(buildInstanceFiles(site, { part: 'redis', host })['redis.conf']),
     /^commandlog-request-larger-than -1$/mu,
   );
   assert.doesNotMatch(
-    String(filesOf(site, { part: 'redis', host: 'b.example' })['redis.conf']),
+    String(buildInstanceFiles(site, { part: 'redis', host: 'b.example' })['redis.conf']),
     /commandlog/u,
   );
 });
 
 test('detects the kernels on which MongoDB 8 does not start', () => {
-  assert.equal(refusesKernel('db version v8.0.32', '7.0.0'), true);
-  assert.equal(refusesKernel('mongo:8.0', '6.19.1'), true);
-  assert.equal(refusesKernel('mongo:7.0', '7.0.0'), false);
-  assert.equal(refusesKernel('mongo:8.0', '6.8.0'), false);
-  assert.equal(refusesKernel('mongo:8.0', '7.0.14'), false);
+  assert.equal(isKernelIncompatible('db version v8.0.32', '7.0.0'), true);
+  assert.equal(isKernelIncompatible('mongo:8.0', '6.19.1'), true);
+  assert.equal(isKernelIncompatible('mongo:7.0', '7.0.0'), false);
+  assert.equal(isKernelIncompatible('mongo:8.0', '6.8.0'), false);
+  assert.equal(isKernelIncompatible('mongo:8.0', '7.0.14'), false);
 });
 
 test('pods write no core dumps, and their volumes, ports and metrics follow colonnade.yaml', async (t) => {
@@ -447,7 +451,7 @@ test('pods write no core dumps, and their volumes, ports and metrics follow colo
 
 test('deploy files does not replace a lost secret unless asked to', async (t) => {
   const site = await createSite(t, ONE_HOST);
-  const write = (...renewed: string[]) => writeFiles(site, path.join(site.dir, 'out'), renewed);
+  const write = (...renewed: string[]) => writeDeploymentFiles(site, path.join(site.dir, 'out'), renewed);
   write();
   site.secrets.remove('redis-admin');
   assert.throws(write, /nothing was written.*: redis-admin\. /u);
@@ -463,12 +467,12 @@ test('deploy files does not replace a lost secret unless asked to', async (t) =>
 test('a new installation gets a bridge key, but an upgraded one does not', async (t) => {
   const site = await createSite(t, ONE_HOST);
   const { secrets } = site;
-  const merger = () => filesOf(site, { part: 'pillar-merger', host });
-  const api = () => String(filesOf(site, { part: 'pillar-api', host }).start);
+  const merger = () => buildInstanceFiles(site, { part: 'pillar-merger', host });
+  const api = () => String(buildInstanceFiles(site, { part: 'pillar-api', host }).start);
   prepareSecrets(site);
   const key = secrets.get('bridge-key');
   assert.equal(merger()['bridge-key'], key);
-  assert.ok(api().includes(`BRIDGE_PUBLIC_KEY='${publicBridgeKey(key, 'the key')}'`));
+  assert.ok(api().includes(`BRIDGE_PUBLIC_KEY='${derivePublicBridgeKey(key, 'the key')}'`));
   secrets.put('old-bridge-key', createBridgeKey());
   assert.match(String(merger().start), /BRIDGE_KEY_FILES='\S+\/bridge-key,\S+\/old-bridge-key'/u);
   for (const name of ['bridge-key', 'old-bridge-key']) secrets.remove(name);
@@ -479,11 +483,11 @@ test('a new installation gets a bridge key, but an upgraded one does not', async
 test('refuses to write the manifests if their bridge key is lost', async (t) => {
   const site = await createSite(t, 'kubernetes: a\nimage: b\nurl: https://c.example');
   const out = path.join(site.dir, 'out');
-  writeFiles(site, out);
+  writeDeploymentFiles(site, out);
   const key = site.secrets.get('bridge-key');
   site.secrets.remove('bridge-key');
-  assert.throws(() => writeFiles(site, out), /are missing in .*: bridge-key\./u);
-  writeFiles(site, out, ['bridge-key']);
+  assert.throws(() => writeDeploymentFiles(site, out), /are missing in .*: bridge-key\./u);
+  writeDeploymentFiles(site, out, ['bridge-key']);
   assert.notEqual(site.secrets.find('bridge-key') ?? key, key);
 });
 
@@ -491,7 +495,7 @@ test("removing the old bridge key removes it from the hosts' files", async (t) =
   const site = await createSite(t, ONE_HOST);
   const out = path.join(site.dir, 'out');
   const writeAndRead = () => {
-    writeFiles(site, out);
+    writeDeploymentFiles(site, out);
     return globSync('**/*bridge-key', { cwd: out }).map((file) => path.basename(file));
   };
   site.secrets.put('old-bridge-key', createBridgeKey());
@@ -505,11 +509,11 @@ test('a new master is sealed if there is a key, and an existing one stays sealed
   const { secrets } = site;
   secrets.put('masters/plain/colonnade.conf', 'master: plain\n# bridge_key: later');
   secrets.put('masters/sealed/colonnade.conf', 'master: sealed\nbridge_key: earlier');
-  assert.equal(bridgeKeyOf(site, 'new'), undefined);
-  assert.throws(() => bridgeKeyOf(site, 'sealed'), /is sealed, and .*bridge-key is missing/u);
-  const publicKey = publicBridgeKey(secrets.get('bridge-key', createBridgeKey), 'the key');
+  assert.equal(findMasterBridgeKey(site, 'new'), undefined);
+  assert.throws(() => findMasterBridgeKey(site, 'sealed'), /is sealed, and .*bridge-key is missing/u);
+  const publicKey = derivePublicBridgeKey(secrets.get('bridge-key', createBridgeKey), 'the key');
   assert.deepEqual(
-    ['new', 'plain', 'sealed'].map((master) => bridgeKeyOf(site, master)),
+    ['new', 'plain', 'sealed'].map((master) => findMasterBridgeKey(site, master)),
     [publicKey, undefined, publicKey],
   );
 });

@@ -6,8 +6,8 @@ import { type TestContext, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { preparePrograms } from '../src/hosts/prepare.ts';
 import { openInstallation } from '../src/installation.ts';
-import { PROGRAMS } from '../src/parts.ts';
-import { compose } from '../src/runtimes/compose.ts';
+import { SERVER_PROGRAMS } from '../src/parts.ts';
+import { createComposeRuntime } from '../src/runtimes/compose.ts';
 
 /** Returns the warnings and the Compose file of a host that has these images, and cannot pull Redis. */
 async function prepare(t: TestContext, localImages: string, extraConfig = ''): Promise<string> {
@@ -30,7 +30,9 @@ esac`;
   const host = String(site.hosts[0]);
   site.facts.set(host, { redisVersion: '', addresses: new Map() });
   await preparePrograms(site, { folder: '/' });
-  return [...messages, ...Object.values(compose(site, host).files({ part: 'redis' }, '/'))].join('\n');
+  return [...messages, ...Object.values(createComposeRuntime(site, host).files({ part: 'redis' }, '/'))].join(
+    '\n',
+  );
 }
 
 test('a host that cannot pull a patch release keeps the one that it has', async (t) => {
@@ -41,7 +43,7 @@ test('a host that cannot pull a patch release keeps the one that it has', async 
 });
 
 test('the default MongoDB starts on kernel 7.0.14 and later, as the kernel warning says', () => {
-  const version = PROGRAMS.mongodb.image.replace('mongo:', '');
+  const version = SERVER_PROGRAMS.mongodb.image.replace('mongo:', '');
   assert.ok(version.localeCompare('8.0.30', 'en', { numeric: true }) >= 0, version);
 });
 

@@ -5,13 +5,13 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parseAllDocuments } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
-import { filesOf } from '../src/config/files.ts';
-import { hostsOf, openInstallation } from '../src/installation.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { listHosts, openInstallation } from '../src/installation.ts';
 import { type Part, STATE_ROOT } from '../src/parts.ts';
-import { manifestsOf } from '../src/runtimes/kubernetes/files.ts';
+import { buildManifestGroups } from '../src/runtimes/kubernetes/files.ts';
 import { parseQuantity } from '../src/runtimes/kubernetes/pod-settings.ts';
-import { NEVER_PRUNE } from '../src/runtimes/kubernetes/root-key.ts';
-import { writePrivate } from '../src/secrets.ts';
+import { NO_PRUNE_ANNOTATIONS } from '../src/runtimes/kubernetes/root-key.ts';
+import { writePrivateFile } from '../src/secrets.ts';
 import { toYaml } from '../src/text.ts';
 
 const SMALL = { size: 'small' };
@@ -32,7 +32,7 @@ async function openFolder(t: TestContext) {
     return openInstallation(file, { version: '1', signal: t.signal, say: () => {}, createSecrets: true });
   };
   const render = (keys: object) => {
-    const texts = manifestsOf(open(keys)).flatMap(([, group]) => group.map(toYaml));
+    const texts = buildManifestGroups(open(keys)).flatMap(([, group]) => group.map(toYaml));
     const manifests = parseAllDocuments(texts.join('---\n')).map((document) => document.toJS());
     return {
       all: manifests,
@@ -45,11 +45,11 @@ async function openFolder(t: TestContext) {
   const start = (keys: object, part: Part, pod: number, variables: object = {}) => {
     const site = open(keys);
     for (const name of ['node', 'mongod'])
-      writePrivate(getPath(`bin/${name}`), '#!/bin/sh\necho "$@"; env', 0o700);
-    const script = String(filesOf(site, { part, host: String(hostsOf(site, part)[0]) }).start);
+      writePrivateFile(getPath(`bin/${name}`), '#!/bin/sh\necho "$@"; env', 0o700);
+    const script = String(buildInstanceFiles(site, { part, host: String(listHosts(site, part)[0]) }).start);
     const env = { PATH: `${getPath('bin')}:${process.env.PATH}`, POD_NAME: `${part}-${pod}`, ...variables };
     const cwd = new URL('../../..', import.meta.url);
-    writePrivate(getPath(`${part}/.keep`), '');
+    writePrivateFile(getPath(`${part}/.keep`), '');
     return spawnSync(
       'sh',
       ['-ec', script.replaceAll(STATE_ROOT, dir.path).replaceAll('/sys/fs/cgroup', dir.path)],
@@ -135,7 +135,7 @@ test('only the first crypto-kms creates keys, and an extra one leaves none on it
   assert.doesNotMatch(getOutput(1), /kms-state.cjs/u);
   const usesVolume = (pod: number) => getOutput(pod).includes(`KMS_STATE_DIR=${at('crypto-kms')}\n`);
   assert.deepEqual([usesVolume(2), usesVolume(3)], [true, false]);
-  writePrivate(at('crypto-kms/stream-copy.json'), '{}');
+  writePrivateFile(at('crypto-kms/stream-copy.json'), '{}');
   assert.ok(usesVolume(3), 'an existing copy must stay current');
 });
 
@@ -167,14 +167,14 @@ test("MongoDB's cache follows its memory request, and its log names a kernel tha
   const getCacheSize = (MEMORY_REQUEST_MIB: string) =>
     /CacheSizeGB (\S+)/u.exec(start(SMALL, 'mongodb', 0, { MEMORY_REQUEST_MIB }).stdout)?.[1];
   assert.deepEqual(['16', '1024', '8300'].map(getCacheSize), ['0.25', '0.50', '4.05']);
-  writePrivate(at('memory/memory.limit_in_bytes'), '4294967296');
+  writePrivateFile(at('memory/memory.limit_in_bytes'), '4294967296');
   assert.equal(getCacheSize('1024'), undefined, 'cgroup v1 has a limit');
-  writePrivate(at('memory/memory.limit_in_bytes'), '9223372036854771712');
+  writePrivateFile(at('memory/memory.limit_in_bytes'), '9223372036854771712');
   assert.equal(getCacheSize('1024'), '0.50', 'cgroup v1 has no limit');
-  writePrivate(at('memory.max'), '4294967296');
+  writePrivateFile(at('memory.max'), '4294967296');
   assert.equal(getCacheSize('1024'), undefined, 'MongoDB sizes its cache to a limit by itself');
   const warns = (kernel: string) => {
-    writePrivate(at('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
+    writePrivateFile(at('bin/uname'), `#!/bin/sh\necho ${kernel}`, 0o700);
     return start(SMALL, 'mongodb', 0).stderr.includes('MongoDB 8 does not start');
   };
   assert.deepEqual(['6.18.9', '6.19.0-1', '7.0.13', '7.0.14-1'].map(warns), [false, true, true, false]);
@@ -196,7 +196,7 @@ test("tls-rotator gets the installation's namespace, image and limits on what it
   );
   assert.deepEqual(find('ClusterRole', 'colonnade-tls-rotator').rules.at(-1).resourceNames, ['wildcard']);
   const { metadata } = find('CustomResourceDefinition', 'ingresstlses.tls.dropapp.ru');
-  assert.deepEqual(metadata.annotations, NEVER_PRUNE);
+  assert.deepEqual(metadata.annotations, NO_PRUNE_ANNOTATIONS);
   assert.equal(find('ClusterRoleBinding', 'tls-rotator-events').subjects[0].namespace, 'ns');
   assert.doesNotMatch(JSON.stringify(all), /"namespace":"(?:colonnade|default)"/u);
 });

@@ -5,19 +5,19 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { PACKAGE_ROOT, programOf } from '@colonnade/service-kit/programs';
+import { getProgramPath, PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { parse, parseAllDocuments } from 'yaml';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { shIn } from '../../../test/support/protectors.ts';
+import { runShellIn } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { reachCluster, restoreInCluster } from '../src/backup/kubernetes.ts';
-import { ESTATE } from '../src/backup/manifest.ts';
+import { openClusterSource, restoreInCluster } from '../src/backup/kubernetes.ts';
+import { ESTATE_FILE } from '../src/backup/manifest.ts';
 import { openInstallation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
-import { writePrivate } from '../src/secrets.ts';
-import { digest, quote } from '../src/text.ts';
-import { writeFiles } from '../src/write-files.ts';
+import { writePrivateFile } from '../src/secrets.ts';
+import { computeDigest, shellQuote } from '../src/text.ts';
+import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const SMALL = { kubernetes: 'c', image: 'i:1', url: 'https://c.example', size: 'small' };
 const ROTATE = 'cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key';
@@ -41,15 +41,15 @@ async function createFolder(t: TestContext) {
   /** @returns the command's messages */
   const render = (changes: object = {}) => {
     const messages: string[] = [];
-    writePrivate(getPath('colonnade.yaml'), JSON.stringify({ ...SMALL, ...changes }));
-    writeFiles(open(messages), getPath('out'));
+    writePrivateFile(getPath('colonnade.yaml'), JSON.stringify({ ...SMALL, ...changes }));
+    writeDeploymentFiles(open(messages), getPath('out'));
     return messages.join('\n');
   };
   const findSecret = (part: string) =>
     readManifests('secrets.yaml').find(({ metadata }) => metadata.name.startsWith(part));
   const findPodTemplate = (part: string) =>
     readManifests(`${part}.yaml`).find(({ spec }) => spec?.template).spec.template;
-  const sh = (script: string) => shIn(dir.path, script);
+  const sh = (script: string) => runShellIn(dir.path, script);
   return {
     at: getPath,
     read,
@@ -65,7 +65,7 @@ async function createFolder(t: TestContext) {
 
 /** Replaces a program with the branches of a shell `case` on its arguments. */
 function fakeProgram(t: TestContext, { at }: Folder, name: string, branches: string): void {
-  writePrivate(at(`bin/${name}`), `#!/bin/sh\ncd '${at('')}'\ncase "$*" in\n${branches}\nesac\n`, 0o700);
+  writePrivateFile(at(`bin/${name}`), `#!/bin/sh\ncd '${at('')}'\ncase "$*" in\n${branches}\nesac\n`, 0o700);
   const { PATH } = process.env;
   process.env.PATH = `${at('bin')}:${PATH}`;
   t.after(() => {
@@ -78,7 +78,7 @@ function createPod(t: TestContext, home: Folder, part: string, program = 'echo s
   const mount = (source: Folder) => {
     const data = { ...source.secretOf(part).data, '0.start': btoa(program) };
     for (const [key, text] of Object.entries(data))
-      writePrivate(home.at(`pod/secret/${key}`), atob(String(text)));
+      writePrivateFile(home.at(`pod/secret/${key}`), atob(String(text)));
   };
   const start = async (source: Folder) => {
     const { metadata, spec } = source.templateOf(part);
@@ -116,7 +116,7 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     const { firstTold, render, read, secretOf, objectsIn, sh } = await createFolder(t);
     assert.match(firstTold, /new installation/u);
     assert.equal(render(), '');
-    const name = `crypto-kms-${digest(read('secrets/root-key').trim())}`;
+    const name = `crypto-kms-${computeDigest(read('secrets/root-key').trim())}`;
     assert.equal(secretOf('crypto-kms').metadata.name, name);
     for (const { metadata } of [secretOf(name), ...objectsIn('namespace.yaml')])
       assert.deepEqual(Object.values(metadata.annotations), ['Prune=false,Delete=false', 'disabled']);
@@ -140,7 +140,7 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     await sh(`${ROTATE}; rm old-root-key`);
     assert.equal(render(), '');
     await sh('rm -r secrets out/*.yaml');
-    writeFiles(open(), at('out2'));
+    writeDeploymentFiles(open(), at('out2'));
     assert.match(render(), /^warning: .*gitops was written with another root key/u);
   });
 
@@ -152,7 +152,7 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
     await assert.rejects(addMaster(open([], false), 'x'), /restore the folder(?!.*deploy recover)/u);
     const root_key = { recovery: [`age1${'q'.repeat(58)}`], wrap: 'false', unwrap: 'false' };
     assert.throws(() => render({ root_key }), /the folder .*secrets is missing.*Restore the folder/u);
-    assert.throws(() => writeFiles(open(), at('out2')), /is missing(?!.*deploy recover)/u);
+    assert.throws(() => writeDeploymentFiles(open(), at('out2')), /is missing(?!.*deploy recover)/u);
   });
 
   test('take only the labels that Kubernetes accepts', async (t) => {
@@ -241,13 +241,13 @@ describe('the files for Kubernetes', { skip: skipWithoutPrograms('openssl', 'git
       t,
       folder,
       'node',
-      `*can-provision) [ ! -e old ] && '${process.execPath}' '${programOf('in-pod')}' $2 ;;
+      `*can-provision) [ ! -e old ] && '${process.execPath}' '${getProgramPath('in-pod')}' $2 ;;
 *) echo "$*" ;;`,
     );
     const run = ({ containers } = spec) =>
       folder.sh(`FILES_DIGEST=${metadata.annotations['colonnade/files']}
 echo ${atob(folder.secretOf('operator').data.digest)} >digest; export FILES_DIGEST
-${containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
+${containers[0].command.map(shellQuote).join(' ').replace('/site/secrets/', '')}`);
     assert.equal(await run(), 'lib/in-pod.cjs provision');
     const job = folder.objectsIn('operator.yaml').at(-1).spec.template.spec;
     assert.match(await run(job), /fetch.*deploy provision/su);
@@ -266,7 +266,7 @@ ${containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
 *) cat >/dev/null ;;`,
     );
     await folder.sh(
-      `mkdir -p pod/former; echo other >pod/former/ca.crt; touch ${ESTATE}; tar -czf audit-sink.tar.gz ${ESTATE}`,
+      `mkdir -p pod/former; echo other >pod/former/ca.crt; touch ${ESTATE_FILE}; tar -czf audit-sink.tar.gz ${ESTATE_FILE}`,
     );
     const manifest = { created_at: '', streams: [], files: { 'audit-sink.tar.gz': '' } };
     await restoreInCluster(folder.open(), folder.at(''), manifest as never, false);
@@ -275,7 +275,7 @@ ${containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
 
   test('get no advice to delete the real root key while the servers refuse them', async (t) => {
     const folder = await createFolder(t);
-    writePrivate(folder.at('secret.json'), JSON.stringify(folder.secretOf('crypto-kms')));
+    writePrivateFile(folder.at('secret.json'), JSON.stringify(folder.secretOf('crypto-kms')));
     fakeProgram(
       t,
       folder,
@@ -285,7 +285,7 @@ ${containers[0].command.map(quote).join(' ').replace('/site/secrets/', '')}`);
 *' check') [ -e accepted ] ;;`,
     );
     const messages: string[] = [];
-    await using source = await reachCluster(folder.open(messages));
+    await using source = await openClusterSource(folder.open(messages));
     await assert.rejects(source.check());
     assert.equal(messages.join(), '');
     await folder.sh('touch accepted');

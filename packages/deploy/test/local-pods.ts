@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { type Child, freePort, startChild } from '@colonnade/embedded/servers';
+import { type Child, findFreePort, startChild } from '@colonnade/embedded/servers';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
 import { CONFIG_ROOT, type Ports, STATE_ROOT } from '../src/parts.ts';
-import type { Files } from '../src/text.ts';
+import type { FileMap } from '../src/text.ts';
 
 export type LocalPod = Awaited<ReturnType<typeof createPod>>;
 
@@ -31,7 +31,7 @@ export async function openLocalSite(
   const { signal } = new AbortController();
   const site = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
   const ports = { ...site.ports };
-  for (const server of servers) ports[server] = await freePort();
+  for (const server of servers) ports[server] = await findFreePort();
   return { ...site, ports };
 }
 
@@ -39,7 +39,7 @@ export async function createPod(
   stack: AsyncDisposableStack,
   part: string,
   index: number,
-  files: Files,
+  files: FileMap,
   variables: NodeJS.ProcessEnv = {},
 ) {
   const root = stack.use(await tempDir('pod')).path;

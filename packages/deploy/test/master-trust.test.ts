@@ -4,11 +4,11 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { redisFiles, sentinelFiles } from '../src/config/redis.ts';
+import { buildRedisFiles, buildSentinelFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
-import { mastersCutOff, mastersWithOldCa } from '../src/master-trust.ts';
+import { listMastersLosingTrust, listMastersWithOldCa } from '../src/master-trust.ts';
 import { renewSecrets } from '../src/renew.ts';
-import { writeFiles } from '../src/write-files.ts';
+import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -22,7 +22,8 @@ async function install(t: TestContext) {
   const print = (text: string) => messages.push(text);
   const site = openInstallation(file, { version: '1', signal: t.signal, say: print, createSecrets: true });
   const { secrets } = site;
-  for (const host of site.hosts) for (const buildFiles of [redisFiles, sentinelFiles]) buildFiles(site, host);
+  for (const host of site.hosts)
+    for (const buildFiles of [buildRedisFiles, buildSentinelFiles]) buildFiles(site, host);
   const copyCaToMaster = (id: string) => secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   for (const id of ['east', 'west']) {
     secrets.put(`masters/${id}/users.acl`, `user master-${id}`);
@@ -33,47 +34,47 @@ async function install(t: TestContext) {
 
 test('a master has an old CA until its files are rewritten', { skip }, async (t) => {
   const { site, secrets, giveCa } = await install(t);
-  assert.deepEqual(mastersWithOldCa(site), []);
+  assert.deepEqual(listMastersWithOldCa(site), []);
   renewSecrets(secrets, ['ca.key']);
-  assert.deepEqual(mastersWithOldCa(site), ['east', 'west']);
+  assert.deepEqual(listMastersWithOldCa(site), ['east', 'west']);
   giveCa('east');
-  assert.deepEqual(mastersWithOldCa(site), ['west']);
+  assert.deepEqual(listMastersWithOldCa(site), ['west']);
 });
 
 test('a master without a copy of the CA counts only after the CA has changed', { skip }, async (t) => {
   const { site, secrets, giveCa } = await install(t);
   secrets.remove('masters/west/ca.crt');
-  assert.deepEqual(mastersWithOldCa(site), []);
+  assert.deepEqual(listMastersWithOldCa(site), []);
   renewSecrets(secrets, ['ca.key']);
   giveCa('east');
-  assert.deepEqual(mastersWithOldCa(site), ['west']);
+  assert.deepEqual(listMastersWithOldCa(site), ['west']);
 });
 
 test('a master is cut off only if Redis or a Sentinel gets a new certificate', { skip }, async (t) => {
   const { site, secrets, giveCa } = await install(t);
-  assert.deepEqual(mastersCutOff(site, ['redis-a.example.key']), []);
-  assert.deepEqual(mastersCutOff(site, ['ca.key']), []);
-  assert.deepEqual(mastersCutOff(site, ['ca.key', 'redis-a.example.key']), ['east', 'west']);
+  assert.deepEqual(listMastersLosingTrust(site, ['redis-a.example.key']), []);
+  assert.deepEqual(listMastersLosingTrust(site, ['ca.key']), []);
+  assert.deepEqual(listMastersLosingTrust(site, ['ca.key', 'redis-a.example.key']), ['east', 'west']);
   renewSecrets(secrets, ['ca.key']);
   giveCa('east');
-  assert.deepEqual(mastersCutOff(site, ['nats-a.example.crt']), []);
-  assert.deepEqual(mastersCutOff(site, ['redis-b.example.crt']), ['west']);
+  assert.deepEqual(listMastersLosingTrust(site, ['nats-a.example.crt']), []);
+  assert.deepEqual(listMastersLosingTrust(site, ['redis-b.example.crt']), ['west']);
   secrets.remove('sentinel-c.example.crt');
-  assert.deepEqual(mastersCutOff(site, []), ['west']);
+  assert.deepEqual(listMastersLosingTrust(site, []), ['west']);
 });
 
 test('a certificate that expires within 60 days also counts as new', { skip }, async (t) => {
   const { site, secrets } = await install(t);
   renewSecrets(secrets, ['ca.key']);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
-  assert.deepEqual(mastersCutOff(site, []), ['east', 'west']);
+  assert.deepEqual(listMastersLosingTrust(site, []), ['east', 'west']);
 });
 
 test('deploy files warns about each master with an old CA', { skip }, async (t) => {
   const { site, secrets, giveCa, told } = await install(t);
   secrets.get('root-key');
   const collectWarnings = (...renewed: string[]) => {
-    writeFiles(site, path.join(site.dir, 'out'), renewed);
+    writeDeploymentFiles(site, path.join(site.dir, 'out'), renewed);
     return told.splice(0).flatMap((text) => /master (\w+) has an earlier CA/u.exec(text)?.[1] ?? []);
   };
   assert.deepEqual(collectWarnings(), []);

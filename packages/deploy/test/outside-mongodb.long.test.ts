@@ -7,12 +7,12 @@ import { MongoClient } from 'mongodb';
 import { skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { startReplicaSet } from '../../../test/support/replica-set.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { ACCOUNTS, outsidePlaceOf } from '../src/config/outside-mongodb.ts';
+import { getExternalMongodbLocation, MONGODB_ACCOUNTS } from '../src/config/outside-mongodb.ts';
 import { openInstallation } from '../src/installation.ts';
 import {
-  checkOutsideEstate,
-  checkOutsideUsers,
+  checkExternalEstate,
   requireEmptyDatabase,
+  requireExternalMongodbUsers,
 } from '../src/servers/outside-mongodb.ts';
 
 test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
@@ -25,8 +25,8 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
   const print = (text: string): void => void messages.push(text);
   const caller = { version: '1', signal: t.signal, say: print, createSecrets: true };
   const site = { ...openInstallation(file, caller), timeoutMs: 60_000 };
-  for (const account of ACCOUNTS) {
-    const { user, password } = outsidePlaceOf(site, account);
+  for (const account of MONGODB_ACCOUNTS) {
+    const { user, password } = getExternalMongodbLocation(site, account);
     await client
       .db('admin')
       .command({ createUser: user, pwd: password, roles: [{ role: 'readWrite', db: 'shop' }] });
@@ -34,21 +34,21 @@ test('a shared replica set', { skip: await skipWithoutMongod() }, async (t) => {
   const db = client.db('shop');
 
   await t.test('gets one warning for its arbiter', async () => {
-    await checkOutsideUsers(site);
+    await requireExternalMongodbUsers(site);
     const warning = `warning: MongoDB has an arbiter (${new URL(String(mongo.members[1]?.url)).host})`;
     assert.equal(messages.filter((line) => line.startsWith(warning)).length, 1, messages.join('\n'));
   });
 
   await t.test("may hold another program's collections", async () => {
     await db.collection('orders').insertOne({ total: 3 });
-    await checkOutsideEstate(site, [], []);
+    await checkExternalEstate(site, [], []);
     await requireEmptyDatabase(site);
   });
 
   await t.test('is refused if one of them is named pillars', async () => {
     await db.collection('pillars').insertOne({ height: 3 });
     const message = /^nothing was changed: shop\.pillars holds another program's .*choose another database/u;
-    await assert.rejects(checkOutsideEstate(site, [], []), { code: 'misconfigured', message });
+    await assert.rejects(checkExternalEstate(site, [], []), { code: 'misconfigured', message });
     await assert.rejects(requireEmptyDatabase(site), { code: 'misconfigured', message });
     assert.equal((await db.collections()).length, 2);
     assert.equal(await db.collection('pillars').countDocuments({ height: 3 }), 1);

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { after, describe, test } from 'node:test';
 import { parse } from 'yaml';
-import { certificate } from '../src/certificates.ts';
-import { exchangeFiles } from '../src/config/nats.ts';
+import { ensureCertificate } from '../src/certificates.ts';
+import { buildExchangeFiles } from '../src/config/nats.ts';
 import type { Installation } from '../src/installation.ts';
 import { addMaster } from '../src/masters.ts';
-import { manifestsOf } from '../src/runtimes/kubernetes/files.ts';
+import { buildManifestGroups } from '../src/runtimes/kubernetes/files.ts';
 import { openLocalSite } from './local-pods.ts';
 
 const allow = ['192.0.2.0/24'];
 const EXCHANGE = 'exchange-0.exchange.pillars.svc';
 
 function find(site: Installation, kind: string, name: string) {
-  const manifests = manifestsOf(site).flatMap(([, group]) => group);
+  const manifests = buildManifestGroups(site).flatMap(([, group]) => group);
   return manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name);
 }
 
@@ -58,19 +58,19 @@ describe('access from outside a Kubernetes cluster', () => {
 
   test("the exchange's certificate has every name that clients use", async () => {
     const site = await open({ outside: { exchange: { address: 'events.example', allow } } });
-    const issued = new X509Certificate(String(exchangeFiles(site, EXCHANGE)['tls.crt']));
+    const issued = new X509Certificate(String(buildExchangeFiles(site, EXCHANGE)['tls.crt']));
     for (const name of ['events.example', 'localhost', 'exchange.pillars.svc.cluster.local'])
       assert.equal(issued.checkHost(name), name);
   });
 
   test("a certificate from the operator's own CA needs no new names", async () => {
     const site = await open({});
-    const suppliedCertificate = certificate(site.secrets, `exchange-${EXCHANGE}`, [
+    const suppliedCertificate = ensureCertificate(site.secrets, `exchange-${EXCHANGE}`, [
       EXCHANGE,
       'exchange.pillars.svc',
       'pillars.example',
     ]);
     site.secrets.remove('ca.key');
-    assert.equal(exchangeFiles(site, EXCHANGE)['tls.crt'], suppliedCertificate['tls.crt']);
+    assert.equal(buildExchangeFiles(site, EXCHANGE)['tls.crt'], suppliedCertificate['tls.crt']);
   });
 });

@@ -7,19 +7,23 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { prepareOwnFiles } from '../src/backup/own-files.ts';
+import { restoreOperatorFiles } from '../src/backup/own-files.ts';
 import { seedBridgeKey } from '../src/bridge-keys.ts';
-import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
-import { filesOf } from '../src/config/files.ts';
-import { wantedOf } from '../src/hosts/install.ts';
-import type { Installed } from '../src/hosts/installed.ts';
-import { instancesOf, openInstallation } from '../src/installation.ts';
-import { lostOwnFiles, reportLostOwnFiles, writeOwnFiles } from '../src/lost-own-files.ts';
-import { requireNamedFiles } from '../src/named-files.ts';
-import { configDir, isService } from '../src/parts.ts';
-import { changeOf } from '../src/plan.ts';
-import { writePrivate } from '../src/secrets.ts';
-import { writeFiles } from '../src/write-files.ts';
+import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { computeDesiredState } from '../src/hosts/install.ts';
+import type { InstalledInstance } from '../src/hosts/installed.ts';
+import { listInstances, openInstallation } from '../src/installation.ts';
+import {
+  listLostOperatorFiles,
+  reportLostOperatorFiles,
+  writeOperatorSuppliedFiles,
+} from '../src/lost-own-files.ts';
+import { requireReferencedFiles } from '../src/named-files.ts';
+import { getConfigDir, isService } from '../src/parts.ts';
+import { describeInstanceChange } from '../src/plan.ts';
+import { writePrivateFile } from '../src/secrets.ts';
+import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -44,7 +48,7 @@ async function install(t: TestContext) {
   const getPath = (name: string) => path.join(dir.path, name);
   writeFileSync(getPath('colonnade.yaml'), CONFIG_YAML);
   for (const { name, text, mode } of OPERATOR_FILES)
-    writePrivate(getPath(name), text, Number.parseInt(mode, 8));
+    writePrivateFile(getPath(name), text, Number.parseInt(mode, 8));
   const messages: string[] = [];
   const site = openInstallation(getPath('colonnade.yaml'), {
     version: '1',
@@ -54,9 +58,9 @@ async function install(t: TestContext) {
   });
   seedBridgeKey(site.secrets);
   site.secrets.put('oidc-client-secret', 'from-the-issuer');
-  const installed: Installed[] = instancesOf(site).map((instance) => ({
+  const installed: InstalledInstance[] = listInstances(site).map((instance) => ({
     ...instance,
-    files: filesOf(site, instance),
+    files: buildInstanceFiles(site, instance),
     started: '',
   }));
   const remove = (name: string) => rmSync(getPath(name), { recursive: true });
@@ -65,17 +69,22 @@ async function install(t: TestContext) {
 
 test("recovers all of the operator's files from the hosts, and nothing else", { skip }, async (t) => {
   const { site, installed, at, lose } = await install(t);
-  assert.deepEqual(lostOwnFiles(site, installed), []);
+  assert.deepEqual(listLostOperatorFiles(site, installed), []);
   lose('files');
   lose('hooks.d');
-  const draft: Installed = { part: 'crypto-kms', host: 'a', files: { 'kms-root-key.77': 'k' }, started: '' };
-  const lost = lostOwnFiles(site, [...installed, ...installed, draft]);
+  const draft: InstalledInstance = {
+    part: 'crypto-kms',
+    host: 'a',
+    files: { 'kms-root-key.77': 'k' },
+    started: '',
+  };
+  const lost = listLostOperatorFiles(site, [...installed, ...installed, draft]);
   assert.deepEqual(
     lost.toSorted((a, b) => a.name.localeCompare(b.name)),
     OPERATOR_FILES,
   );
-  writeOwnFiles(site, lost);
-  for (const instance of installed) assert.deepEqual(filesOf(site, instance), instance.files);
+  writeOperatorSuppliedFiles(site, lost);
+  for (const instance of installed) assert.deepEqual(buildInstanceFiles(site, instance), instance.files);
   assert.equal(statSync(at('files/crypto-kms/pin')).mode & 0o777, 0o600);
 });
 
@@ -89,19 +98,19 @@ test('ignores file names from a host that point outside the folder', { skip }, a
     },
   }));
   assert.notDeepEqual(changed, installed);
-  assert.deepEqual(lostOwnFiles(site, changed), []);
+  assert.deepEqual(listLostOperatorFiles(site, changed), []);
 });
 
 test('apply reports a hook that it removes', { skip }, async (t) => {
   const { site, installed, told, at, lose } = await install(t);
   lose('hooks.d/pillar-changed/10-note');
-  reportLostOwnFiles(site, installed);
+  reportLostOperatorFiles(site, installed);
   assert.deepEqual(told, [
     `${at('hooks.d/pillar-changed/10-note')} is missing: apply removes it from the hosts`,
   ]);
-  const runner = installed.find(({ part }) => part === 'hook-runner') as Installed;
+  const runner = installed.find(({ part }) => part === 'hook-runner') as InstalledInstance;
   assert.equal(
-    changeOf(wantedOf(site, runner, { folder: '/opt' }), runner),
+    describeInstanceChange(computeDesiredState(site, runner, { folder: '/opt' }), runner),
     'restart: its settings changed; hooks.d/pillar-changed/10-note removed',
   );
 });
@@ -114,16 +123,16 @@ test('a file named in a setting must exist, unless deploy writes it', { skip }, 
   });
   const services = installed.filter(({ part }) => isService(part) && part !== 'hook-runner');
   const allPaths = services.flatMap(({ part, files }) =>
-    Object.keys(files).map((file) => `${configDir(part)}/${file}`),
+    Object.keys(files).map((file) => `${getConfigDir(part)}/${file}`),
   );
-  requireNamedFiles(site, '');
-  requireNamedFiles(withReferences(...allPaths, '/etc/colonnade/crypto-kms/pin-$(hostname)'), '');
+  requireReferencedFiles(site, '');
+  requireReferencedFiles(withReferences(...allPaths, '/etc/colonnade/crypto-kms/pin-$(hostname)'), '');
   assert.throws(
-    () => requireNamedFiles(withReferences('/etc/colonnade/crypto-kms/pun'), ''),
+    () => requireReferencedFiles(withReferences('/etc/colonnade/crypto-kms/pun'), ''),
     /files\/crypto-kms\/pun\./u,
   );
   lose('files');
-  assert.throws(() => requireNamedFiles(site, 'Do this'), {
+  assert.throws(() => requireReferencedFiles(site, 'Do this'), {
     code: 'misconfigured',
     message: /missing: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. Do this$/u,
   });
@@ -132,7 +141,7 @@ test('a file named in a setting must exist, unless deploy writes it', { skip }, 
 test('deploy files warns if a referenced file is missing', { skip }, async (t) => {
   const { site, told, at, lose } = await install(t);
   lose('files/crypto-kms/pin');
-  writeFiles(site, at('out'));
+  writeDeploymentFiles(site, at('out'));
   assert.deepEqual(
     told.filter((text) => text.includes('colonnade.yaml names')),
     ['warning: colonnade.yaml names files/crypto-kms/pin, which is missing'],
@@ -142,13 +151,13 @@ test('deploy files warns if a referenced file is missing', { skip }, async (t) =
 test('apply asks before it removes the client secret from the hosts', { skip }, async (t) => {
   const { site, installed } = await install(t);
   site.secrets.remove('oidc-client-secret');
-  const { changed, notes } = compareSecrets(site, heldCredentials(site, installed));
+  const { changed, notes } = compareSecrets(site, listInstalledCredentials(site, installed));
   assert.deepEqual(
     [changed, notes.map(({ name }) => name)],
     [['oidc-client-secret'], ['oidc-client-secret']],
   );
   const withoutSignIn = { ...site, description: { ...site.description, sign_in: undefined } };
-  assert.deepEqual(compareSecrets(withoutSignIn, heldCredentials(site, installed)).changed, []);
+  assert.deepEqual(compareSecrets(withoutSignIn, listInstalledCredentials(site, installed)).changed, []);
 });
 
 /** Packs hook-runner's folder as a backup does, after `script` has run in it. */
@@ -167,7 +176,7 @@ test('a restore without hooks.d recovers the deployed hooks from the backup, and
 }, async (t) => {
   const { site, told, at, lose } = await install(t);
   lose('hooks.d');
-  await prepareOwnFiles(site, backUp(at('backup'), THREE_HOOKS));
+  await restoreOperatorFiles(site, backUp(at('backup'), THREE_HOOKS));
   assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
   assert.equal(readFileSync(at('hooks.d/a/deployed'), 'utf8'), 'one\n');
   assert.equal(statSync(at('hooks.d/a/deployed')).mode & 0o777, 0o700);
@@ -185,16 +194,16 @@ test('a restore reads a backup whose folder has a colon in its name', { skip }, 
   process.chdir(site.dir);
   // GNU tar treats such a name as a remote file. Make sure that it cannot actually connect.
   process.env = { ...process.env, TAR_OPTIONS: '--rsh-command=/bin/false' };
-  await prepareOwnFiles(site, 'localhost:1');
+  await restoreOperatorFiles(site, 'localhost:1');
   assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
 });
 
 test('a restore leaves an existing hooks.d alone, and reports what is missing', { skip }, async (t) => {
   const { site, told, at } = await install(t);
-  await prepareOwnFiles(site, backUp(at('empty'), 'true'));
+  await restoreOperatorFiles(site, backUp(at('empty'), 'true'));
   assert.deepEqual(told, []);
   site.secrets.remove('oidc-client-secret');
-  await prepareOwnFiles(site, backUp(at('backup'), THREE_HOOKS));
+  await restoreOperatorFiles(site, backUp(at('backup'), THREE_HOOKS));
   assert.match(
     told.join('\n'),
     /leaves them out: hooks\.d\/a\/deployed\nwarning: .*oidc-client-secret is missing/u,

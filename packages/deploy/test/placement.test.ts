@@ -5,21 +5,32 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { describeGaps, type Folder, foldersToRestore, foldersToSave } from '../src/backup/folders.ts';
-import type { Manifest } from '../src/backup/manifest.ts';
-import { filesOf } from '../src/config/files.ts';
+import {
+  describeMissingFolders,
+  listFoldersToRestore,
+  listFoldersToSave,
+  type StateFolder,
+} from '../src/backup/folders.ts';
+import type { BackupManifest } from '../src/backup/manifest.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
 import { checkAuditRoles } from '../src/hosts/audit-roles.ts';
 import { adviseOnHooks } from '../src/hosts/hooks.ts';
-import { wantedOf } from '../src/hosts/install.ts';
-import type { Installed } from '../src/hosts/installed.ts';
-import { reachableUrlOf } from '../src/hosts/missing.ts';
+import { computeDesiredState } from '../src/hosts/install.ts';
+import type { InstalledInstance } from '../src/hosts/installed.ts';
+import { getReachableApiUrl } from '../src/hosts/missing.ts';
 import { listPlacementRisks } from '../src/hosts/placement-risks.ts';
-import { type Installation, instancesOf, nameOf, openInstallation, partsOn } from '../src/installation.ts';
-import { scrapeFile } from '../src/operator-files.ts';
+import {
+  getInstanceName,
+  type Installation,
+  listInstances,
+  listPartsOnHost,
+  openInstallation,
+} from '../src/installation.ts';
+import { renderScrapeConfig } from '../src/operator-files.ts';
 import type { Service } from '../src/parts.ts';
-import { type Plan, questionOf, requireSuccessors } from '../src/plan.ts';
-import { manifestsOf } from '../src/runtimes/kubernetes/files.ts';
-import { digest, type Files } from '../src/text.ts';
+import { assertMoveTargetsReachable, buildConfirmationPrompt, type DeploymentPlan } from '../src/plan.ts';
+import { buildManifestGroups } from '../src/runtimes/kubernetes/files.ts';
+import { computeDigest, type FileMap } from '../src/text.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -34,14 +45,15 @@ async function createSite(t: TestContext, text: string, ...missing: string[]): P
   return { ...site, missing: new Map(missing.map((host) => [host, 'timed out'])) };
 }
 
-const buildInstalled = (site: Installation, service: Service): Installed[] =>
-  instancesOf(site, [service]).map((instance) => ({
+const buildInstalled = (site: Installation, service: Service): InstalledInstance[] =>
+  listInstances(site, [service]).map((instance) => ({
     ...instance,
-    files: filesOf(site, instance),
+    files: buildInstanceFiles(site, instance),
     started: '',
   }));
 
-const formatFolders = (folders: readonly Folder[]) => folders.map(({ host, file }) => `${host}: ${file}`);
+const formatFolders = (folders: readonly StateFolder[]) =>
+  folders.map(({ host, file }) => `${host}: ${file}`);
 
 test('apply asks before it cuts off a master, abandons an audit log or interrupts a majority', () => {
   const harmless = {
@@ -52,7 +64,8 @@ test('apply asks before it cuts off a master, abandons an audit log or interrupt
     losingKey: [],
     interrupted: [],
   };
-  const getPrompt = (changes: Partial<Plan>) => questionOf({ ...harmless, ...changes } as Plan);
+  const getPrompt = (changes: Partial<DeploymentPlan>) =>
+    buildConfirmationPrompt({ ...harmless, ...changes } as DeploymentPlan);
   assert.equal(getPrompt({}), undefined);
   assert.match(String(getPrompt({ cutOff: ['east', 'west'] })), /east, west cannot check/u);
   assert.match(String(getPrompt({ losingKey: ['east'] })), /drop a bridge key that east may still need/u);
@@ -66,7 +79,7 @@ test('apply asks before it cuts off a master, abandons an audit log or interrupt
 test('refuses to move a service if all of its new hosts are unreachable', { skip }, async (t) => {
   const installed = buildInstalled(await createSite(t, THREE_HOSTS), 'hook-runner');
   const moveTo = async (hosts: string) =>
-    requireSuccessors(
+    assertMoveTargetsReachable(
       await createSite(t, `${THREE_HOSTS}instances: {hook-runner: [${hosts}]}`, 'c'),
       installed,
     );
@@ -86,7 +99,9 @@ test('an audit log can move, but not change its role', { skip }, async (t) => {
 test('a backup warns about each folder that it lacks', async (t) => {
   const listGapsWithout = async (...missing: string[]) => {
     const site = await createSite(t, THREE_HOSTS, ...missing);
-    return describeGaps(site, foldersToSave(site)).map((gap) => /lacks ([^.,]+)/u.exec(gap)?.[1]);
+    return describeMissingFolders(site, listFoldersToSave(site)).map(
+      (gap) => /lacks ([^.,]+)/u.exec(gap)?.[1],
+    );
   };
   assert.deepEqual(await listGapsWithout('a'), ['the first audit log', "hook-runner's folder"]);
   assert.deepEqual(await listGapsWithout('b'), ['the copy of the audit log']);
@@ -95,14 +110,14 @@ test('a backup warns about each folder that it lacks', async (t) => {
 
 test("the leader's folder is restored to the first runner, and a lone copy of the audit log is kept", async (t) => {
   const text = `${THREE_HOSTS}instances: {hook-runner: 3}`;
-  const saved = foldersToSave(await createSite(t, text, 'a'), 'c');
+  const saved = listFoldersToSave(await createSite(t, text, 'a'), 'c');
   assert.deepEqual(formatFolders(saved), ['b: audit-sink-copy.tar.gz', 'c: hook-runner.tar.gz']);
-  const backup = { files: Object.fromEntries(saved.map(({ file }) => [file, {}])) } as Manifest;
-  assert.deepEqual(formatFolders(foldersToRestore(await createSite(t, text), backup)), [
+  const backup = { files: Object.fromEntries(saved.map(({ file }) => [file, {}])) } as BackupManifest;
+  assert.deepEqual(formatFolders(listFoldersToRestore(await createSite(t, text), backup)), [
     'b: audit-sink-copy.tar.gz',
     'a: hook-runner.tar.gz',
   ]);
-  const [log] = foldersToRestore(await createSite(t, 'hosts: [d]'), backup);
+  const [log] = listFoldersToRestore(await createSite(t, 'hosts: [d]'), backup);
   assert.match(String(log?.unpack), /audit-sink\/earlier$/u);
 });
 
@@ -148,8 +163,8 @@ test('warns about a placement that gives up failover or generations, or has more
 });
 
 test('apply prints the address of a host that is up, unless "url" is set', async (t) => {
-  assert.equal(reachableUrlOf(await createSite(t, THREE_HOSTS, 'a')), 'https://b:8443');
-  assert.equal(reachableUrlOf(await createSite(t, `${THREE_HOSTS}url: https://api`, 'a')), 'https://api');
+  assert.equal(getReachableApiUrl(await createSite(t, THREE_HOSTS, 'a')), 'https://b:8443');
+  assert.equal(getReachableApiUrl(await createSite(t, `${THREE_HOSTS}url: https://api`, 'a')), 'https://api');
 });
 
 test('doctor tells a runner that missed an apply from one that was changed by hand', { skip }, async (t) => {
@@ -165,14 +180,14 @@ test('doctor tells a runner that missed an apply from one that was changed by ha
 test('a Sentinel keeps running if only its permissions changed', { skip }, async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const sentinel = { part: 'sentinel', host: 'a' } as const;
-  const { files, units } = wantedOf(site, sentinel, { folder: '/' });
-  const canReloadAfter = (changed: Files) => {
+  const { files, units } = computeDesiredState(site, sentinel, { folder: '/' });
+  const canReloadAfter = (changed: FileMap) => {
     const previousFiles = { ...files, ...changed };
-    return wantedOf(
+    return computeDesiredState(
       site,
       sentinel,
       { folder: '/' },
-      { files: previousFiles, started: digest([previousFiles, units]) },
+      { files: previousFiles, started: computeDigest([previousFiles, units]) },
     ).reloads;
   };
   const fewerPermissions = { 'users.acl': String(files['users.acl']).replace(' +sentinel|replicas', '') };
@@ -188,16 +203,16 @@ test('events get their own processes on any host, which share the files of pilla
     t,
     `${THREE_HOSTS}ports: {pillar-api: 9000}\ninstances: {pillar-api: [a], events: [a, b, b]}`,
   );
-  const instances = instancesOf(site, ['pillar-api']);
+  const instances = listInstances(site, ['pillar-api']);
   assert.deepEqual(
-    instances.map((instance) => `${instance.host} ${nameOf(instance)}`),
+    instances.map((instance) => `${instance.host} ${getInstanceName(instance)}`),
     ['a pillar-api', 'a pillar-api-events-1', 'b pillar-api-events-1', 'b pillar-api-events-2'],
   );
-  assert.ok(partsOn(site, 'b').includes('pillar-api'));
-  const { files, units } = wantedOf(site, instances[3] ?? assert.fail(), { folder: '/opt' });
+  assert.ok(listPartsOnHost(site, 'b').includes('pillar-api'));
+  const { files, units } = computeDesiredState(site, instances[3] ?? assert.fail(), { folder: '/opt' });
   assert.match(Object.values(units).join(), /Environment=API_ROLE=events\nEnvironment=HTTP_PORT=9200\n/u);
   assert.match(String(files.start), /\{HTTP_PORT:-9000\}.*\{API_ROLE:-api\}/su);
-  assert.match(scrapeFile(site), /__param_events: "2"\s+instance: "?b\/pillar-api-events-2/u);
+  assert.match(renderScrapeConfig(site), /__param_events: "2"\s+instance: "?b\/pillar-api-events-2/u);
   await assert.rejects(
     createSite(t, `${THREE_HOSTS}ports: {redis: 8180}\ninstances: {events: 1}`),
     /instances.events: pillar-api-events-1 would use port 8180, which belongs to redis/u,
@@ -211,7 +226,7 @@ test('in Kubernetes, events get a Deployment that reaches the servers and that a
     t,
     '{kubernetes: c, image: i, url: "https://c.example", exchange: true, instances: {events: 3}}',
   );
-  const manifests = manifestsOf(site).flatMap(([, group]) => group);
+  const manifests = buildManifestGroups(site).flatMap(([, group]) => group);
   const stringifyManifest = (kind: string, name = 'pillar-api-events') =>
     JSON.stringify(manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name));
   assert.match(stringifyManifest('Deployment'), /"API_ROLE","value":"events".*"secretName":"pillar-api"/u);

@@ -6,14 +6,14 @@ import https from 'node:https';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { freePort, startChild } from '@colonnade/embedded/servers';
-import { createHealth, createMetrics, opsRoutes } from '@colonnade/service-kit';
+import { findFreePort, startChild } from '@colonnade/embedded/servers';
+import { createHealth, createMetrics, createOpsRoutes } from '@colonnade/service-kit';
 import { skipWithoutProxy } from '../../../test/deploy/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { proxyFiles } from '../src/config/proxy.ts';
+import { buildProxyFiles } from '../src/config/proxy.ts';
 import { type Installation, openInstallation } from '../src/installation.ts';
-import { configDir } from '../src/parts.ts';
+import { getConfigDir } from '../src/parts.ts';
 import { probeService } from '../src/servers/http.ts';
 
 const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const;
@@ -21,7 +21,7 @@ const HOSTS = ['127.0.0.1', '127.0.0.2', '127.0.0.3'] as const;
 /** Imitates a pillar-api. It serves the real `/healthz`, and answers everything else with its name. */
 function createApi(name: string) {
   const health = createHealth();
-  const livenessRoute = opsRoutes(health, createMetrics('pillar-api')).find(
+  const livenessRoute = createOpsRoutes(health, createMetrics('pillar-api')).find(
     (route) => route.path === '/healthz',
   );
   const listener: http.RequestListener = async ({ url }, response) =>
@@ -38,7 +38,11 @@ async function openSite(
   const file = path.join(dir, 'colonnade.yaml');
   await writeFile(file, JSON.stringify({ hosts: HOSTS, ...overrides }));
   const defaultSite = openInstallation(file, { version: '1', signal, say() {}, createSecrets: true });
-  const ports = { proxy: await freePort(), proxyPeers: await freePort(), 'pillar-api': await freePort() };
+  const ports = {
+    proxy: await findFreePort(),
+    proxyPeers: await findFreePort(),
+    'pillar-api': await findFreePort(),
+  };
   return { ...defaultSite, ports: { ...defaultSite.ports, ...ports } };
 }
 
@@ -53,9 +57,9 @@ async function startProxy(
   portMap = new Map<number, number>(),
 ): Promise<string> {
   const dir = stack.use(await tempDir('proxy')).path;
-  for (const [name, content] of Object.entries(proxyFiles(site, host))) {
+  for (const [name, content] of Object.entries(buildProxyFiles(site, host))) {
     const rewritten = String(content)
-      .replaceAll(configDir('proxy'), dir)
+      .replaceAll(getConfigDir('proxy'), dir)
       .replaceAll(/(?<=127\.0\.0\.1:)\d+$/gmu, (port) => String(portMap.get(Number(port)) ?? port))
       // Since 3.3, HAProxy does this by default.
       .replaceAll('default-server ', 'default-server sni req.hdr(host),field(1,:) ')
@@ -128,7 +132,7 @@ test('events go to their own processes on any host, and to pillar-api if those a
   const portMap = new Map<number, number>();
   const polls: http.ServerResponse[] = [];
   for (const [index, { listener }] of apis.entries()) {
-    const port = await freePort();
+    const port = await findFreePort();
     portMap.set(site.ports['pillar-api'] + 100 * index, port);
     const server = http.createServer((request, response) =>
       request.url === '/events/next' ? polls.push(response) : listener(request, response),

@@ -5,15 +5,15 @@ import net from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import tls from 'node:tls';
-import { BRIDGE_ALIVE_KEY, masterAclRules } from '@colonnade/contracts';
+import { BRIDGE_ALIVE_KEY, buildMasterAclRules } from '@colonnade/contracts';
 import { Redis } from 'ioredis';
 import { skipWithoutProxy } from '../../../test/deploy/programs.ts';
-import { findForTests } from '../../../test/support/servers.ts';
+import { findTestServer } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { filesOf } from '../src/config/files.ts';
-import { gatewayFiles } from '../src/config/gateway.ts';
-import { BRIDGE, redisUsers } from '../src/config/redis.ts';
-import { hostsOf, type Installation } from '../src/installation.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { buildGatewayFiles } from '../src/config/gateway.ts';
+import { BRIDGE_NAME, buildRedisAclLines } from '../src/config/redis.ts';
+import { type Installation, listHosts } from '../src/installation.ts';
 import { createPod, type LocalPod, openLocalSite } from './local-pods.ts';
 
 const GATEWAY = '127.0.0.9';
@@ -23,9 +23,9 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
   const pods = { redis: [] as LocalPod[], sentinel: [] as LocalPod[] };
   let site: Installation;
 
-  const getTlsOptions = () => ({ ca: site.secrets.get('ca.crt'), servername: BRIDGE });
+  const getTlsOptions = () => ({ ca: site.secrets.get('ca.crt'), servername: BRIDGE_NAME });
   const mountUsers = ({ root }: LocalPod) =>
-    writeFile(`${root}/secret/0.users.acl`, `${redisUsers(site).join('\n')}\n`);
+    writeFile(`${root}/secret/0.users.acl`, `${buildRedisAclLines(site).join('\n')}\n`);
 
   async function call(host: string, command: string, ...args: string[]): Promise<string[]> {
     const login = { username: 'colonnade-admin', password: site.secrets.get('redis-admin') };
@@ -60,7 +60,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
 
   /** The downloaded redis-server is a script that finds its libraries, and redis-cli needs the same. */
   async function findPrograms(): Promise<string> {
-    const server = (await findForTests('redis')).path;
+    const server = (await findTestServer('redis')).path;
     const script = await readFile(server, 'latin1');
     if (script.startsWith('#!')) {
       const cli = script.replaceAll('bin/redis-server', 'bin/redis-cli').replace('$0', () => server);
@@ -78,15 +78,15 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     ]);
     const PATH = await findPrograms();
     for (const part of ['redis', 'sentinel'] as const) {
-      for (const [index, host] of hostsOf(site, part).entries()) {
-        const pod = await createPod(stack, part, index, filesOf(site, { part, host }), { PATH });
+      for (const [index, host] of listHosts(site, part).entries()) {
+        const pod = await createPod(stack, part, index, buildInstanceFiles(site, { part, host }), { PATH });
         for (const file of ['secret/owner', 'state/.owner']) await writeFile(`${pod.root}/${file}`, 'ours\n');
         await mountUsers(pod);
         await pod.start();
         pods[part].push(pod);
       }
     }
-    await (await createPod(stack, 'gateway', 8, gatewayFiles(site))).start();
+    await (await createPod(stack, 'gateway', 8, buildGatewayFiles(site))).start();
   });
   after(() => stack.disposeAsync());
 
@@ -113,7 +113,7 @@ describe('Redis pods behind the gateway', { skip: skipWithoutProxy() }, () => {
     };
     site.secrets.put(
       'masters/west/users.acl',
-      `user master-west ${masterAclRules('west', 'p'.repeat(43)).join(' ')}`,
+      `user master-west ${buildMasterAclRules('west', 'p'.repeat(43)).join(' ')}`,
     );
     assert.equal(await hasUser('theirs'), false);
     assert.equal(await hasUser('ours'), true);
@@ -174,15 +174,15 @@ for (const size of ['small', 'standard']) {
     await mkdir(PATH);
     for (const name of await readdir('/usr/bin'))
       if (!name.startsWith('redis')) await symlink(`/usr/bin/${name}`, `${PATH}/${name}`);
-    const server = (await findForTests('redis')).path;
+    const server = (await findTestServer('redis')).path;
     await writeFile(`${PATH}/redis-server`, `#!/bin/sh\nexec '${server}' "$@"\n`, { mode: 0o755 });
     const create = (part: 'redis' | 'sentinel') =>
-      createPod(stack, part, 0, filesOf(site, { part, host: String(hostsOf(site, part)[0]) }), {
+      createPod(stack, part, 0, buildInstanceFiles(site, { part, host: String(listHosts(site, part)[0]) }), {
         PATH,
         FILES_DIGEST: 'ours',
       });
     const pod = await create('redis');
-    const users = `${redisUsers(site).join('\n')}\n`;
+    const users = `${buildRedisAclLines(site).join('\n')}\n`;
     await writeFile(`${pod.root}/state/.owner`, 'ours');
     async function probeWith(changes: object): Promise<void> {
       const files = { owner: 'ours', digest: 'ours', '0.users.acl': `${users}user new off\n`, ...changes };

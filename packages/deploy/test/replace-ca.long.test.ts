@@ -9,15 +9,15 @@ import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { filesOf } from '../src/config/files.ts';
-import { BRIDGE } from '../src/config/redis.ts';
-import { credentialsIn } from '../src/credentials.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { BRIDGE_NAME } from '../src/config/redis.ts';
+import { extractCredentials } from '../src/credentials.ts';
 import { requireLastStepApplied } from '../src/former-authorities.ts';
 import { openInstallation } from '../src/installation.ts';
-import { mastersCutOff } from '../src/master-trust.ts';
-import type { Files } from '../src/text.ts';
-import { listUnseenCertificates } from '../src/unseen-certificates.ts';
-import { writeFiles } from '../src/write-files.ts';
+import { listMastersLosingTrust } from '../src/master-trust.ts';
+import type { FileMap } from '../src/text.ts';
+import { listUnmonitoredCertificates } from '../src/unseen-certificates.ts';
+import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const skip = skipWithoutPrograms('openssl');
 const host = 'a.example';
@@ -29,13 +29,13 @@ async function install(t: TestContext) {
   writeFileSync(file, `hosts: [${host}, b.example, c.example]`);
   const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
   const deploy = (part: 'redis' | 'nats', ...renewed: string[]) => {
-    writeFiles(site, path.join(dir.path, 'out'), renewed);
-    return filesOf(site, { part, host });
+    writeDeploymentFiles(site, path.join(dir.path, 'out'), renewed);
+    return buildInstanceFiles(site, { part, host });
   };
   return { site, deploy };
 }
 
-async function performHandshake(files: Files, name: string, client: tls.ConnectionOptions): Promise<void> {
+async function performHandshake(files: FileMap, name: string, client: tls.ConnectionOptions): Promise<void> {
   const pair = { cert: files[`${name}.crt`], key: files[`${name}.key`] };
   await using server = tls.createServer(pair, (socket) => socket.end());
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -45,23 +45,23 @@ async function performHandshake(files: Files, name: string, client: tls.Connecti
 
 test('a master can verify Redis after every step, and the old CA is gone at the end', { skip }, async (t) => {
   const { site, deploy } = await install(t);
-  const connect = (redis: Files, ca: string | undefined) =>
-    performHandshake(redis, 'tls', { ca, servername: BRIDGE });
+  const connect = (redis: FileMap, ca: string | undefined) =>
+    performHandshake(redis, 'tls', { ca, servername: BRIDGE_NAME });
   const old = deploy('redis');
   site.secrets.put('masters/east/users.acl', 'user master-east');
 
   const trusting = deploy('redis', 'ca.key');
   await connect(trusting, old['ca.crt']);
   await connect(trusting, trusting['ca.crt']);
-  assert.deepEqual(mastersCutOff(site, ['ca.crt']), ['east']);
+  assert.deepEqual(listMastersLosingTrust(site, ['ca.crt']), ['east']);
   site.secrets.put('masters/east/ca.crt', site.secrets.get('ca.crt'));
-  assert.deepEqual(mastersCutOff(site, ['ca.crt']), []);
+  assert.deepEqual(listMastersLosingTrust(site, ['ca.crt']), []);
 
   const reissued = deploy('redis', 'ca.crt');
   await connect(reissued, trusting['ca.crt']);
   await assert.rejects(connect(reissued, old['ca.crt']));
-  const continueFrom = (onHost: Files) =>
-    requireLastStepApplied(site.secrets, ['ca.crt'], credentialsIn({ part: 'redis', host }, onHost));
+  const continueFrom = (onHost: FileMap) =>
+    requireLastStepApplied(site.secrets, ['ca.crt'], extractCredentials({ part: 'redis', host }, onHost));
   assert.throws(() => continueFrom(trusting), /without --renew first/u);
   continueFrom(reissued);
 
@@ -82,7 +82,7 @@ test('servers one step apart trust each other, and health sees the old CA until 
     await performHandshake(before, 'route', { ca: after['routes-ca.crt'], servername: host });
     await performHandshake(after, 'route', { ca: before['routes-ca.crt'], servername: host });
     assert.equal(after['tls.crt'], before['tls.crt']);
-    watched.push(listUnseenCertificates(site).filter(({ name }) => name === 'routes-ca').length);
+    watched.push(listUnmonitoredCertificates(site).filter(({ name }) => name === 'routes-ca').length);
     before = after;
   }
   assert.deepEqual(watched, [2, 2, 1]);

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { createUserNkey } from '@colonnade/bus';
 import { jetstreamManager } from '@nats-io/jetstream';
-import { makeAuthority } from '../../../test/support/certificates.ts';
-import { natsForTests } from '../../../test/support/servers.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { startTestNats } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { loadStreams, saveStreams } from '../src/backup/streams.ts';
 import type { Installation } from '../src/installation.ts';
@@ -12,10 +12,10 @@ import { withNats } from '../src/servers/nats.ts';
 
 test('a restore names every stream that is in the way before it restores the first', async () => {
   await using dir = await tempDir('restore');
-  const ca = await makeAuthority(dir.path, 'ca');
+  const ca = await createTestAuthority(dir.path, 'ca');
   const { certFile, keyFile } = await ca.issue('nats');
   const configText = `tls { cert_file: "${certFile}", key_file: "${keyFile}", timeout: 30 }`;
-  await using server = await natsForTests({ configText });
+  await using server = await startTestNats({ configText });
   const site = {
     description: {},
     hosts: ['127.0.0.1'],

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { wantedOf } from '../src/hosts/install.ts';
+import { computeDesiredState } from '../src/hosts/install.ts';
 import { type Instance, openInstallation } from '../src/installation.ts';
 import { rollOut } from '../src/roll-out.ts';
 
@@ -47,7 +47,7 @@ case "$*" in *is-active*) echo yes ;; ${disks.join(' ')} *) cat >/dev/null ;; es
   const servers = Object.keys(freeKib).map((host): Instance => ({ part: 'nats', host }));
   const release = { folder: '/opt/colonnade/test' };
   const installed = servers.map((nats) => {
-    const { files, wanted } = wantedOf(site, nats, release);
+    const { files, wanted } = computeDesiredState(site, nats, release);
     return { ...nats, files, started: wanted };
   });
   // With a new credential, a restart would come without a wait.

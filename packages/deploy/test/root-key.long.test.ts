@@ -8,31 +8,31 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { parse, parseAllDocuments, stringify } from 'yaml';
-import { makeCa } from '../../../services/tls-rotator/test/pki.ts';
+import { createTestCa } from '../../../services/tls-rotator/test/pki.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { makeRecoveryKey, RECIPES, shIn } from '../../../test/support/protectors.ts';
+import { createRecoveryKey, ROOT_KEY_RECIPES_DIR, runShellIn } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { readManifest, writeManifest } from '../src/backup/manifest.ts';
 import { requireRootKey, saveRootKeys } from '../src/backup/root-keys.ts';
-import { compareSecrets, heldCredentials } from '../src/compare-secrets.ts';
-import { rootKeySettings, TPM_FAULT_FILE, tpmFileOf } from '../src/config/root-key.ts';
-import { serviceFiles } from '../src/config/services.ts';
-import { examinePlainKeys } from '../src/doctor.ts';
-import { runtimeOf } from '../src/hosts/install.ts';
+import { compareSecrets, listInstalledCredentials } from '../src/compare-secrets.ts';
+import { buildRootKeySettings, getTpmFileName, TPM_FAILURE_FILE } from '../src/config/root-key.ts';
+import { buildServiceFiles } from '../src/config/services.ts';
+import { checkPlainKeys } from '../src/doctor.ts';
+import { getRuntime } from '../src/hosts/install.ts';
 import {
   deletePlainKeys,
   type Installation,
   openInstallation,
   restoreBackup,
-  writeFiles,
+  writeDeploymentFiles,
 } from '../src/index.ts';
-import { checkRetirement, checkStaysRetired } from '../src/retirement.ts';
-import { judgeTpmBinding } from '../src/root-key/examine.ts';
-import { adviseOnUnwrap, unwrapTrialOf } from '../src/root-key/hosts.ts';
-import { openRootKey, rootKeyIdOf } from '../src/root-key/keys.ts';
+import { assertTokenStaysRetired, checkTokenRetirement } from '../src/retirement.ts';
+import { evaluateTpmBinding } from '../src/root-key/examine.ts';
+import { adviseOnUnwrap, buildUnwrapTrialScript } from '../src/root-key/hosts.ts';
+import { getRootKeyId, loadRootKey } from '../src/root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../src/root-key/protect.ts';
 import { callApi } from '../src/servers/http.ts';
-import { digest } from '../src/text.ts';
+import { computeDigest } from '../src/text.ts';
 
 const SYSTEMD = { hosts: ['a'] };
 const COMPOSE = { hosts: ['a'], image: 'i' };
@@ -44,7 +44,7 @@ async function prepare(t: TestContext) {
   const temp = await tempDir('root-key');
   t.after(() => temp[Symbol.asyncDispose]());
   const getPath = (name: string) => path.join(temp.path, name);
-  const recovery = [await makeRecoveryKey(getPath('recovery'))];
+  const recovery = [await createRecoveryKey(getPath('recovery'))];
   const commands = { recovery, wrap: CIPHER, unwrap: `${CIPHER} -d` };
   const open = (description: object, recoveryKey?: string) => {
     writeFileSync(getPath('colonnade.yaml'), stringify(description));
@@ -58,7 +58,7 @@ async function prepare(t: TestContext) {
   };
   const openProtected = (recoveryKey?: string, changes: object = {}) =>
     open({ ...SYSTEMD, root_key: { ...commands, ...changes } }, recoveryKey);
-  const sh = (script: string) => shIn(temp.path, script);
+  const sh = (script: string) => runShellIn(temp.path, script);
   return { at: getPath, recovery, commands, open, openProtected, sh };
 }
 
@@ -68,8 +68,8 @@ function protect(site: Installation): void {
 }
 
 function listKmsCredentials(site: Installation) {
-  const files = serviceFiles(site, 'crypto-kms', 'a');
-  return heldCredentials(site, [{ part: 'crypto-kms', host: 'a', files, started: '' }]);
+  const files = buildServiceFiles(site, 'crypto-kms', 'a');
+  return listInstalledCredentials(site, [{ part: 'crypto-kms', host: 'a', files, started: '' }]);
 }
 
 describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
@@ -77,23 +77,23 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     test(`${runtime}: no file holds the formerly plain key, and age alone can recover it`, async (t) => {
       const { at, commands, open, sh } = await prepare(t);
       const plain = open(description);
-      writeFiles(plain, at('out'));
+      writeDeploymentFiles(plain, at('out'));
       const key = plain.secrets.rootKey();
       const findCopies = () => sh(`grep -rlF -e ${key} -e ${btoa(key)} . || [ $? = 1 ]`);
       const protectedConfig = { ...description, root_key: commands };
-      assert.throws(() => writeFiles(open(protectedConfig), at('out')), /add --recovery-key FILE/u);
-      writeFiles(open(protectedConfig, 'recovery'), at('out'));
+      assert.throws(() => writeDeploymentFiles(open(protectedConfig), at('out')), /add --recovery-key FILE/u);
+      writeDeploymentFiles(open(protectedConfig, 'recovery'), at('out'));
       assert.equal(await findCopies(), './secrets/root-key');
-      assert.match(String(examinePlainKeys(open(protectedConfig))[0]?.detail), /root-key is still there/u);
+      assert.match(String(checkPlainKeys(open(protectedConfig))[0]?.detail), /root-key is still there/u);
       deletePlainKeys(open(protectedConfig));
-      assert.deepEqual(examinePlainKeys(open(protectedConfig)), []);
-      writeFiles(open(protectedConfig), at('out'));
+      assert.deepEqual(checkPlainKeys(open(protectedConfig)), []);
+      writeDeploymentFiles(open(protectedConfig), at('out'));
       assert.equal(await findCopies(), '');
       assert.equal(await sh('age -d -i recovery secrets/root-key.age'), key);
       assert.equal(await sh(`${commands.unwrap} <secrets/root-key.wrapped`), key);
-      assert.equal(rootKeyIdOf(open(protectedConfig)), digest(key));
+      assert.equal(getRootKeyId(open(protectedConfig)), computeDigest(key));
       assert.throws(
-        () => writeFiles(open(description), at('out')),
+        () => writeDeploymentFiles(open(description), at('out')),
         /is protected, but colonnade\.yaml has no/u,
       );
       assert.throws(plain.secrets.rootKey, /is protected/u);
@@ -112,7 +112,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
 
   test('a trial in Compose differs from the service only in its files and lifecycle', async (t) => {
     const { commands, open } = await prepare(t);
-    const runtime = runtimeOf(open({ ...COMPOSE, root_key: commands }), 'a');
+    const runtime = getRuntime(open({ ...COMPOSE, root_key: commands }), 'a');
     const parseService = (files: object) => parse(Object.values(files)[0]).services['crypto-kms'];
     const real = parseService(runtime.files({ part: 'crypto-kms' }, '/'));
     assert.deepEqual(parseService(runtime.trial('crypto-kms', '/').files), {
@@ -134,31 +134,31 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       /needs "people" and "root_key"/u,
     );
     const [before, after] = [openWithSignIn({ people }), openWithSignIn({ people, ...retire })];
-    await checkRetirement(after, []);
-    writeFiles(before, at('out'));
-    writeFiles(after, at('out'));
+    await checkTokenRetirement(after, []);
+    writeDeploymentFiles(before, at('out'));
+    writeDeploymentFiles(after, at('out'));
     assert.equal(await sh(`grep -rlF ${before.secrets.adminToken()} out || [ $? = 1 ]`), '');
 
     const buildInstalled = (site: Installation, part: 'crypto-kms' | 'pillar-api') =>
-      ({ part, host: 'a', files: serviceFiles(site, part, 'a'), started: '' }) as const;
+      ({ part, host: 'a', files: buildServiceFiles(site, part, 'a'), started: '' }) as const;
     const [kms, api] = [buildInstalled(after, 'crypto-kms'), buildInstalled(before, 'pillar-api')];
     // An interrupted run needs no sign-in.
-    await checkRetirement(after, [], [kms, api]);
-    await assert.rejects(checkRetirement(after, ['admin-token'], [kms]), /colonnade deploy login/u);
-    await assert.rejects(checkRetirement(before, [], [kms, api]), /the bootstrap token is retired/u);
-    await checkRetirement(before, ['admin-token'], [kms]);
-    assert.throws(() => checkStaysRetired(before, [kms, api]), /After the restore/u);
-    checkStaysRetired(before, [api]);
-    checkStaysRetired(before);
+    await checkTokenRetirement(after, [], [kms, api]);
+    await assert.rejects(checkTokenRetirement(after, ['admin-token'], [kms]), /colonnade deploy login/u);
+    await assert.rejects(checkTokenRetirement(before, [], [kms, api]), /the bootstrap token is retired/u);
+    await checkTokenRetirement(before, ['admin-token'], [kms]);
+    assert.throws(() => assertTokenStaysRetired(before, [kms, api]), /After the restore/u);
+    assertTokenStaysRetired(before, [api]);
+    assertTokenStaysRetired(before);
     for (const text of ['', '{"url":', 'null']) {
       const damaged = { ...kms, files: { ...kms.files, 'sign-in': text } };
-      await checkRetirement(after, [], [damaged, kms]);
-      assert.ok(heldCredentials(after, [damaged]).every(({ name }) => name !== 'doctor-key'));
+      await checkTokenRetirement(after, [], [damaged, kms]);
+      assert.ok(listInstalledCredentials(after, [damaged]).every(({ name }) => name !== 'doctor-key'));
     }
-    const credentials = heldCredentials(after, [kms, api]);
+    const credentials = listInstalledCredentials(after, [kms, api]);
     after.secrets.remove('admin-token');
-    assert.throws(() => checkStaysRetired(before), /After the restore/u);
-    checkStaysRetired(after);
+    assert.throws(() => assertTokenStaysRetired(before), /After the restore/u);
+    assertTokenStaysRetired(after);
     after.secrets.put('doctor-key', 'another');
     const { lost, changed } = compareSecrets(after, credentials);
     assert.deepEqual([lost, changed], [[], ['doctor-key']]);
@@ -209,7 +209,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   test("only crypto-kms and its trial can reach an HSM's devices", async (t) => {
     const { commands, open, openProtected } = await prepare(t);
     const devices = ['/dev/hsm0', 'char-usb_device'];
-    const runtime = runtimeOf(openProtected(undefined, { devices }), 'a');
+    const runtime = getRuntime(openProtected(undefined, { devices }), 'a');
     for (const files of [
       runtime.files({ part: 'crypto-kms' }, '/'),
       runtime.trial('crypto-kms', '/').files,
@@ -232,7 +232,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     // Write the digest the way 0.3.0 did.
     site.secrets.put(
       'root-key.proved',
-      digest(JSON.stringify([null, site.secrets.get('root-key.age'), null])),
+      computeDigest(JSON.stringify([null, site.secrets.get('root-key.age'), null])),
     );
     protect(open(withTpm({})));
     assert.throws(() => protect(open(withTpm({ pcrs: [7] }))), /root_key\.pcrs, .* has changed/u);
@@ -245,21 +245,24 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       header.writeUInt32LE(1 << pcr, 48);
       return header.toString('base64');
     };
-    const { warning, detail } = judgeTpmBinding([buildBoundCredential(22), buildBoundCredential(7)]);
+    const { warning, detail } = evaluateTpmBinding([buildBoundCredential(22), buildBoundCredential(7)]);
     assert.equal(warning, true);
     assert.match(detail, /bound to PCR 7, .*--recovery-key/u);
-    assert.equal(judgeTpmBinding([buildBoundCredential(22)]).warning, undefined);
-    assert.equal(judgeTpmBinding([buildBoundCredential(7)], ['7']).warning, undefined);
+    assert.equal(evaluateTpmBinding([buildBoundCredential(22)]).warning, undefined);
+    assert.equal(evaluateTpmBinding([buildBoundCredential(7)], ['7']).warning, undefined);
   });
 
   test("a fault of the TPM fails crypto-kms's regular check, but not its start", async (t) => {
     const { at, recovery, open, sh } = await prepare(t);
     const site = open({ ...SYSTEMD, root_key: { recovery, tpm: true } }, 'recovery');
     protect(site);
-    const command = String(rootKeySettings(site).KMS_ROOT_KEY_COMMAND).replace(TPM_FAULT_FILE, 'fault');
+    const command = String(buildRootKeySettings(site).KMS_ROOT_KEY_COMMAND).replace(
+      TPM_FAILURE_FILE,
+      'fault',
+    );
     const start = () => sh(`CREDENTIALS_DIRECTORY=.; ${command}`);
     const check = () => sh(`CREDENTIALS_DIRECTORY=.; RETRY_EXIT_CODE=75; ${command}`);
-    writeFileSync(at(tpmFileOf(site, 'root-key')), 'key');
+    writeFileSync(at(getTpmFileName(site, 'root-key')), 'key');
     assert.equal(await check(), 'key');
     writeFileSync(at('fault'), 'no TPM');
     await assert.rejects(check(), { code: 75, stdout: '', stderr: 'no TPM' });
@@ -268,7 +271,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
 
   test('tpm.conf finds the credential without %d, which systemd 250 lacks', async (t) => {
     const { sh } = await prepare(t);
-    const dropIn = readFileSync(path.join(RECIPES, 'tpm.conf'), 'utf8');
+    const dropIn = readFileSync(path.join(ROOT_KEY_RECIPES_DIR, 'tpm.conf'), 'utf8');
     const command = /KMS_ROOT_KEY_COMMAND=(.*)"/u.exec(dropIn)?.[1];
     assert.equal(await sh(`echo key >root-key; CREDENTIALS_DIRECTORY=.; ${command}`), 'key');
   });
@@ -281,7 +284,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     await writeManifest(at('backup'), {
       version: '1',
       created_at: '',
-      root_key: rootKeyIdOf(site),
+      root_key: getRootKeyId(site),
       streams: [],
     });
     await sh('rm -r secrets');
@@ -319,7 +322,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   test('a wrong recovery key or a failing wrap writes nothing', async (t) => {
     const { at, open, openProtected } = await prepare(t);
     open(SYSTEMD).secrets.rootKey();
-    await makeRecoveryKey(at('other'));
+    await createRecoveryKey(at('other'));
     assert.throws(
       () => protect(openProtected('other')),
       /other does not match any key in root_key\.recovery/u,
@@ -341,11 +344,12 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const { openProtected, sh } = await prepare(t);
     const site = openProtected('recovery');
     protect(site);
-    const tryWith = (command: string) => sh(`KMS_ROOT_KEY_COMMAND='${command}'\n${unwrapTrialOf(site)}`);
-    assert.equal(await tryWith('echo key; echo noise >&2'), digest('key'));
+    const tryWith = (command: string) =>
+      sh(`KMS_ROOT_KEY_COMMAND='${command}'\n${buildUnwrapTrialScript(site)}`);
+    assert.equal(await tryWith('echo key; echo noise >&2'), computeDigest('key'));
     assert.equal(
       await tryWith('echo key; echo root key warning: soon >&2'),
-      `${digest('key')}\nwarning: soon`,
+      `${computeDigest('key')}\nwarning: soon`,
     );
     await assert.rejects(tryWith('echo denied >&2; exit 3'), {
       stdout: '',
@@ -357,14 +361,14 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
 
   test('transit.mjs says how to trust a private CA', async (t) => {
     const { at, sh } = await prepare(t);
-    const ca = makeCa(at(''), 'Private CA');
+    const ca = createTestCa(at(''), 'Private CA');
     const { certFile, keyFile } = ca.issue('bao');
     await using server = createTlsServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const env = `BAO_ADDR=https://127.0.0.1:${(server.address() as AddressInfo).port} BAO_TOKEN_FILE=token`;
     await assert.rejects(
       sh(
-        `echo x >token; echo key | ${env} '${process.execPath}' '${RECIPES}'/transit.mjs wrap transit/colonnade`,
+        `echo x >token; echo key | ${env} '${process.execPath}' '${ROOT_KEY_RECIPES_DIR}'/transit.mjs wrap transit/colonnade`,
       ),
       { stderr: /is not trusted: set NODE_EXTRA_CA_CERTS/u },
     );
@@ -382,7 +386,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       const key = await sh('age -d -i recovery secrets/root-key.age');
       assert.throws(() => protect(openProtected()), /is missing/u);
       protect(openProtected('recovery'));
-      assert.equal(openRootKey(openProtected(), 'root-key'), key);
+      assert.equal(loadRootKey(openProtected(), 'root-key'), key);
     }
   });
 
@@ -427,7 +431,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   test('changing the recovery keys requires one of them, and locks out the removed key', async (t) => {
     const { at, openProtected, sh } = await prepare(t);
     protect(openProtected('recovery'));
-    const changes = { recovery: [await makeRecoveryKey(at('next'))] };
+    const changes = { recovery: [await createRecoveryKey(at('next'))] };
     assert.throws(() => protect(openProtected(undefined, changes)), /recovery has changed/u);
     await sh('cat recovery next >both');
     protect(openProtected('both', changes));
@@ -450,8 +454,11 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.deepEqual(compare(openProtected('recovery'), protectedCredentials), [[], ['root-key']]);
     protect(openProtected('recovery'));
     const site = openProtected();
-    assert.notEqual(openRootKey(site, 'root-key'), openRootKey(site, 'old-root-key'));
-    assert.match(String(serviceFiles(site, 'crypto-kms', 'a').start), /^export KMS_OLD_ROOT_KEY_COMMAND=/mu);
+    assert.notEqual(loadRootKey(site, 'root-key'), loadRootKey(site, 'old-root-key'));
+    assert.match(
+      String(buildServiceFiles(site, 'crypto-kms', 'a').start),
+      /^export KMS_OLD_ROOT_KEY_COMMAND=/mu,
+    );
   });
 
   test('decrypts a backup through unwrap, or with only a recovery key', async (t) => {
@@ -459,7 +466,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const site = openProtected('recovery');
     protect(site);
     saveRootKeys(site, at('backup'));
-    const metadata = { version: '1', created_at: '', root_key: rootKeyIdOf(site), streams: [] };
+    const metadata = { version: '1', created_at: '', root_key: getRootKeyId(site), streams: [] };
     const manifest = await writeManifest(at('backup'), metadata);
     const requireKey = (installation: Installation) => requireRootKey(installation, at('backup'), manifest);
     await requireKey(openProtected());

@@ -4,20 +4,20 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { MongoClient } from 'mongodb';
 import { findMongod } from '../../../test/support/replica-set.ts';
-import { findForTests } from '../../../test/support/servers.ts';
+import { findTestServer } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { filesOf } from '../src/config/files.ts';
-import { hostsOf } from '../src/installation.ts';
-import { configDir, SERVERS } from '../src/parts.ts';
-import { partPod } from '../src/runtimes/kubernetes/pods.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { listHosts } from '../src/installation.ts';
+import { getConfigDir, SERVERS } from '../src/parts.ts';
+import { buildPartPod } from '../src/runtimes/kubernetes/pods.ts';
 import { createPod, openLocalSite } from './local-pods.ts';
 
 async function startPod(stack: AsyncDisposableStack, part: 'nats' | 'mongodb', size: string) {
   const site = await openLocalSite(stack, { size }, [part, 'natsMonitor', 'natsRoutes']);
-  const host = String(hostsOf(site, part)[0]);
-  const program = part === 'nats' ? (await findForTests('nats')).path : await findMongod();
+  const host = String(listHosts(site, part)[0]);
+  const program = part === 'nats' ? (await findTestServer('nats')).path : await findMongod();
   const PATH = `${path.dirname(program)}:${process.env.PATH}`;
-  const pod = await createPod(stack, part, 0, filesOf(site, { part, host }), { PATH });
+  const pod = await createPod(stack, part, 0, buildInstanceFiles(site, { part, host }), { PATH });
   await pod.start();
   await pod.untilLogged(part === 'nats' ? 'Server is ready' : 'Waiting for connections', {
     limitMs: 120_000,
@@ -30,11 +30,14 @@ for (const size of ['small', 'standard']) {
     await using stack = new AsyncDisposableStack();
     const site = await openLocalSite(stack, { size, exchange: true });
     for (const part of SERVERS) {
-      const [host] = hostsOf(site, part);
+      const [host] = listHosts(site, part);
       if (host === undefined) continue;
-      const [files, pod] = [filesOf(site, { part, host }), JSON.stringify(partPod(site, part))];
+      const [files, pod] = [
+        buildInstanceFiles(site, { part, host }),
+        JSON.stringify(buildPartPod(site, part)),
+      ];
       for (const script of ['alive', 'ready', 'stop'])
-        assert.equal(pod.includes(`"${configDir(part)}/${script}"`), script in files, `${part}/${script}`);
+        assert.equal(pod.includes(`"${getConfigDir(part)}/${script}"`), script in files, `${part}/${script}`);
     }
   });
 }

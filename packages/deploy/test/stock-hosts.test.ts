@@ -12,18 +12,18 @@ import {
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
-import { shIn } from '../../../test/support/protectors.ts';
+import { runShellIn } from '../../../test/support/protectors.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { filesOf } from '../src/config/files.ts';
-import { credentialsIn } from '../src/credentials.ts';
-import { writeUnits } from '../src/hosts/install.ts';
-import { judgeHost } from '../src/hosts/requirements.ts';
-import type { Survey } from '../src/hosts/survey.ts';
-import { hostsOf, type Installation, instancesOf, openInstallation } from '../src/installation.ts';
-import { newIssuersOf } from '../src/issuers.ts';
-import { checkOutsideUsers } from '../src/servers/outside-mongodb.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
+import { extractCredentials } from '../src/credentials.ts';
+import { buildWriteUnitsScript } from '../src/hosts/install.ts';
+import { evaluateHost } from '../src/hosts/requirements.ts';
+import type { HostSurvey } from '../src/hosts/survey.ts';
+import { type Installation, listHosts, listInstances, openInstallation } from '../src/installation.ts';
+import { listNewIssuers } from '../src/issuers.ts';
+import { requireExternalMongodbUsers } from '../src/servers/outside-mongodb.ts';
 import { findReplacedRoute } from '../src/servers/spare.ts';
-import { checkRuntimeSources, pendingUploads } from '../src/shipped/upload.ts';
+import { checkRuntimeSources, listPendingUploads } from '../src/shipped/upload.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -48,17 +48,18 @@ async function createSite(t: TestContext, text: string): Promise<Installation> {
   return openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
 }
 
-function evaluate(site: Installation, programs: Survey['programs'], overrides: Partial<Survey> = {}) {
+function evaluate(site: Installation, programs: HostSurvey['programs'], overrides: Partial<HostSurvey> = {}) {
   const system = { id: 'debian', version: '12', machine: 'x86_64' };
   const empty = { addresses: new Map(), runtimes: [], started: [], listeners: [], firewall: '' };
-  const report = judgeHost(site, 'a', { system, kernel: '6.1.0', programs, ...empty, ...overrides });
+  const report = evaluateHost(site, 'a', { system, kernel: '6.1.0', programs, ...empty, ...overrides });
   site.facts.set('a', report.facts);
   return report;
 }
 
-const listUploads = (site: Installation) => pendingUploads(site).map(({ name, arch }) => `${name} ${arch}`);
+const listUploads = (site: Installation) =>
+  listPendingUploads(site).map(({ name, arch }) => `${name} ${arch}`);
 const getStartScript = (site: Installation, part: 'nats' | 'crypto-kms' | 'pillar-api') =>
-  String(filesOf(site, { part, host: 'a' }).start);
+  String(buildInstanceFiles(site, { part, host: 'a' }).start);
 
 test('a host with adequate programs keeps them, and its start scripts do not change', { skip }, async (t) => {
   const site = await createSite(t, ONE_HOST);
@@ -168,9 +169,9 @@ test("with the operator's replica set, no host needs mongod and the services log
   skip,
 }, async (t) => {
   const site = await createSite(t, EXTERNAL_MONGODB);
-  assert.deepEqual(hostsOf(site, 'mongodb'), []);
+  assert.deepEqual(listHosts(site, 'mongodb'), []);
   assert.deepEqual(evaluate(site, STOCK).faults, []);
-  await assert.rejects(checkOutsideUsers(site), {
+  await assert.rejects(requireExternalMongodbUsers(site), {
     message: /put the password of colonnade-admin in .*mongodb-admin\n.*"createRole".*"createUser"/su,
   });
   assert.ok(
@@ -181,7 +182,7 @@ test("with the operator's replica set, no host needs mongod and the services log
   assert.doesNotMatch(getStartScript(site, 'pillar-api'), /STORE_CA_FILE/u);
   site.secrets.put('mongodb-ca.crt', 'their CA');
   const api = { part: 'pillar-api', host: 'a' } as const;
-  const credentials = credentialsIn(api, filesOf(site, api));
+  const credentials = extractCredentials(api, buildInstanceFiles(site, api));
   assert.equal(credentials.find(({ name }) => name === 'mongodb-ca.crt')?.text, 'their CA');
 });
 
@@ -203,9 +204,9 @@ test("with the operator's replica set, the routes of NATS tell which host a spar
   skip,
 }, async (t) => {
   const site = await createSite(t, EXTERNAL_MONGODB);
-  const installed = instancesOf(site, ['nats'])
+  const installed = listInstances(site, ['nats'])
     .slice(1)
-    .map((instance) => ({ ...instance, files: filesOf(site, instance), started: '' }));
+    .map((instance) => ({ ...instance, files: buildInstanceFiles(site, instance), started: '' }));
   assert.equal(findReplacedRoute(site, installed), undefined);
   assert.deepEqual(findReplacedRoute({ ...site, hosts: ['d', 'b', 'c'] }, installed), {
     lost: 'a',
@@ -217,7 +218,7 @@ test('a unit file is replaced only if its text has changed or it is a symlink, a
   const { dir } = await createSite(t, ONE_HOST);
   const file = path.join(dir, 'units/a.service');
   async function write(text: string): Promise<number> {
-    await shIn(dir, `chown() { :; }\n${writeUnits({ [file]: text })}`);
+    await runShellIn(dir, `chown() { :; }\n${buildWriteUnitsScript({ [file]: text })}`);
     assert.equal(readFileSync(file, 'utf8'), text);
     return statSync(file).ino;
   }
@@ -236,14 +237,14 @@ test('an issuer is new until a host has it', { skip }, async (t) => {
   const people = '{issuer: "https://id.example", client_id: c, roles: [{group: g, role: admin}]}';
   const site = await createSite(t, `${ONE_HOST}sign_in: {people: ${people}}`);
   const api = { part: 'pillar-api', host: 'a' } as const;
-  assert.deepEqual(newIssuersOf(site, []), ['https://id.example']);
-  assert.deepEqual(newIssuersOf(site, [{ ...api, files: filesOf(site, api), started: '' }]), []);
+  assert.deepEqual(listNewIssuers(site, []), ['https://id.example']);
+  assert.deepEqual(listNewIssuers(site, [{ ...api, files: buildInstanceFiles(site, api), started: '' }]), []);
 });
 
 test('Valkey replaces a missing or old Redis, and is prescribed from RHEL 9.7', { skip }, async (t) => {
   const site = await createSite(t, THREE_HOSTS);
   const valkey = { ...COMPLETE, 'valkey-server': 'Valkey server v=8.1.1 sha=00000000:0' };
-  const files = (part: 'redis' | 'sentinel') => filesOf(site, { part, host: 'a' });
+  const files = (part: 'redis' | 'sentinel') => buildInstanceFiles(site, { part, host: 'a' });
   for (const redis of ['', 'Redis server v=6.2.7']) {
     assert.deepEqual(evaluate(site, { ...valkey, 'redis-server': redis }).faults, []);
     for (const part of ['redis', 'sentinel'] as const)

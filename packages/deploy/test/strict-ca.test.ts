@@ -7,10 +7,10 @@ import { type TestContext, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { findPython } from '../../../test/support/python.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { redisFiles } from '../src/config/redis.ts';
+import { buildRedisFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
-import { warnOfRejectedCa } from '../src/strict-ca.ts';
-import { writeFiles } from '../src/write-files.ts';
+import { warnAboutRejectedCa } from '../src/strict-ca.ts';
+import { writeDeploymentFiles } from '../src/write-files.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -86,9 +86,9 @@ test('deploy warns about exactly the certificates that Python 3.14 rejects', { s
   const folders: string[] = [];
   for (const [name, [commands, ...culprit]] of Object.entries(CASES)) {
     const { site, cwd, blamed } = await install(t, commands);
-    warnOfRejectedCa(site);
+    warnAboutRejectedCa(site);
     assert.deepEqual(blamed(), culprit, name);
-    redisFiles(site, HOST);
+    buildRedisFiles(site, HOST);
     folders.push(cwd);
   }
   const python = await findPython('3.14').catch(() => undefined);
@@ -102,10 +102,10 @@ test('deploy warns about exactly the certificates that Python 3.14 rejects', { s
 test('deploy files warns until the CA is reissued with the same key', { skip }, async (t) => {
   const { site, cwd, blamed } = await install(t, buildIssueCommand('ca', IS_CA));
   site.secrets.get('root-key');
-  writeFiles(site, path.join(site.dir, 'out'), []);
+  writeDeploymentFiles(site, path.join(site.dir, 'out'), []);
   assert.deepEqual(blamed(), ['ca.crt']);
   const reissue = `openssl req -x509 -key ca.key -subj /CN=ca -out ca.crt ${IS_CA} ${SIGNS}`;
   execFileSync('sh', ['-c', reissue], { cwd, stdio: 'pipe' });
-  writeFiles(site, path.join(site.dir, 'out'), []);
+  writeDeploymentFiles(site, path.join(site.dir, 'out'), []);
   assert.deepEqual(blamed(), []);
 });

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { filesOf } from '../src/config/files.ts';
+import { buildInstanceFiles } from '../src/config/files.ts';
 import { openInstallation } from '../src/installation.ts';
-import { listUnseenCertificates } from '../src/unseen-certificates.ts';
+import { listUnmonitoredCertificates } from '../src/unseen-certificates.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -18,9 +18,10 @@ test('reports the certificates of proxies, routes and Redis to health, under the
   await writeFile(file, 'hosts: [a, b, c]\nrelease: r.tar.gz\nexchange: true\n');
   const { signal } = new AbortController();
   const site = openInstallation(file, { version: '0', signal, say() {}, createSecrets: true });
-  for (const part of ['proxy', 'redis', 'nats', 'exchange'] as const) filesOf(site, { part, host: 'a' });
+  for (const part of ['proxy', 'redis', 'nats', 'exchange'] as const)
+    buildInstanceFiles(site, { part, host: 'a' });
   assert.deepEqual(
-    listUnseenCertificates(site).map(({ name, is_ca }) => `${name}${is_ca ? ' (CA)' : ''}`),
+    listUnmonitoredCertificates(site).map(({ name, is_ca }) => `${name}${is_ca ? ' (CA)' : ''}`),
     ['proxy-a', 'redis-a', 'routes-ca (CA)', 'route-a', 'exchange-routes-ca (CA)', 'exchange-route-a'],
   );
 });

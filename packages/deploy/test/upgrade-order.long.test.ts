@@ -9,22 +9,25 @@ import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { SERVICES } from '../src/parts.ts';
 import {
-  awaitAnswerProgram,
-  awaitTurnProgram,
-  createTurnServer,
+  buildProvisionerWaitProgram,
+  buildUpgradeWaitProgram,
+  createUpgradeOrderServer,
 } from '../src/runtimes/kubernetes/upgrade-order.ts';
 
 const OLD_VERSION = '0.0.9';
 
-async function serve(t: TestContext, listRunning: Parameters<typeof createTurnServer>[1]): Promise<string> {
-  const server = createTurnServer(VERSION, listRunning).listen(0, '127.0.0.1');
+async function serve(
+  t: TestContext,
+  listRunning: Parameters<typeof createUpgradeOrderServer>[1],
+): Promise<string> {
+  const server = createUpgradeOrderServer(VERSION, listRunning).listen(0, '127.0.0.1');
   t.after(() => server.close());
   await once(server, 'listening');
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 const runUpgradeWait = (origin: string) =>
-  promisify(execFile)(process.execPath, ['-e', awaitTurnProgram(origin, 'crypto-kms')], {
+  promisify(execFile)(process.execPath, ['-e', buildUpgradeWaitProgram(origin, 'crypto-kms')], {
     cwd: PACKAGE_ROOT,
   });
 
@@ -73,6 +76,6 @@ test('the Job asks until the provisioning pod answers', async (t) => {
   t.after(() => server.close());
   await once(server, 'listening');
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  await promisify(execFile)(process.execPath, ['-e', awaitAnswerProgram(origin)]);
+  await promisify(execFile)(process.execPath, ['-e', buildProvisionerWaitProgram(origin)]);
   assert.equal(requestCount, 2);
 });

@@ -34,7 +34,7 @@ export type BridgeClientOptions = {
   readReply?: (text: string) => BridgeReply;
 };
 
-export type AskBridge = (request: {
+export type RequestPillar = (request: {
   minionId: string;
   pillarenv: string;
   /** The request's lifetime, which Redis counts from the moment the request is added. */
@@ -49,7 +49,7 @@ export type BridgeClient = AsyncDisposable & {
    * @throws ColonnadeError `unavailable` (no merger, no reply in time, or a reply that cannot be decrypted),
    * `overloaded`, `redis_unavailable`
    */
-  ask: AskBridge;
+  ask: RequestPillar;
   /** Adds a payload unchanged and returns the entry's ID, so that tests can send what a broken master would. */
   sendRaw(payload: string | Buffer): Promise<string>;
   /** Waits for the unencrypted reply to an entry. Returns undefined if none arrives in time. */

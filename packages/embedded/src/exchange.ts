@@ -7,11 +7,11 @@ import { releasePort } from './lasting-port.ts';
 import { writeSecret } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
 import { startNats } from './servers/index.ts';
-import type { Report } from './servers/tools.ts';
+import type { ReportProgress } from './servers/tools.ts';
 
 type ExchangeOptions = {
   dir: string;
-  report: Report;
+  report: ReportProgress;
   syncAlways?: boolean;
 };
 

@@ -22,7 +22,7 @@ const isManaged = (name: string) =>
   ALL_SETTINGS.has(name) && MANAGED_PATTERNS.some((pattern) => pattern.test(name));
 
 /** Returns the environment variables to pass on to one service. */
-export function givenSettings(
+export function getForwardedSettings(
   service: keyof typeof SETTING_NAMES,
   env: NodeJS.ProcessEnv,
 ): Record<string, string> {
@@ -37,6 +37,6 @@ export function givenSettings(
 }
 
 /** Lists the settings in the environment that are ignored because `colonnade start` controls them. */
-export function ignoredSettings(env: NodeJS.ProcessEnv): string[] {
+export function listIgnoredSettings(env: NodeJS.ProcessEnv): string[] {
   return [...ALL_SETTINGS].filter((name) => isManaged(name) && env[name]).sort();
 }

@@ -1,18 +1,18 @@
-export { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/api-client';
+export { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/api-client';
 export {
-  type AskBridge,
   type BridgeClient,
   type BridgeClientOptions,
   connectBridge,
+  type RequestPillar,
 } from './bridge-client.ts';
 export { createConsoleLink } from './console-link.ts';
 export { keepRunning } from './keep-running.ts';
 export {
-  admitMaster,
+  createMasterRedisUser,
   loadSample,
   type MasterCredentials,
   registerMaster,
-  registerOrRenew,
+  registerOrRenewMaster,
 } from './sample/load.ts';
 export { type InstallationSecrets, loadSecrets } from './secrets.ts';
 export {

@@ -1,8 +1,8 @@
-import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
 import { startLogRotation } from './rotate-log.ts';
 import type { RunningServer } from './servers/index.ts';
-import type { Report } from './servers/tools.ts';
+import type { ReportProgress } from './servers/tools.ts';
 
 const BACKOFF: Backoff = { firstMs: 500, maxMs: 30_000 };
 /** Once a process has run this long, it counts as stable and its restart backoff is reset. */
@@ -16,7 +16,7 @@ const STABLE_AFTER_MS = 60_000;
 export async function keepRunning(
   name: string,
   server: RunningServer,
-  report: Report,
+  report: ReportProgress,
   stopSignal: AbortSignal,
   logMib?: number,
 ): Promise<void> {
@@ -34,7 +34,7 @@ export async function keepRunning(
     );
     for (;;) {
       restarts += 1;
-      await pause(backoffMs(restarts, BACKOFF), stopSignal);
+      await pause(computeBackoffMs(restarts, BACKOFF), stopSignal);
       if (stopSignal.aborted) return;
       const failure = await server.restart().catch((error: Error) => error);
       if (!(failure instanceof Error)) break;

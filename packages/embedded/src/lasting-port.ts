@@ -1,9 +1,9 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { freePort, reserve } from './servers/free-port.ts';
+import { findFreePort, reservePort } from './servers/free-port.ts';
 import { type HeldPort, holdPort } from './servers/hold-port.ts';
-import type { Report } from './servers/tools.ts';
+import type { ReportProgress } from './servers/tools.ts';
 
 const DISPLAY_NAMES = { api: 'pillar-api', redis: 'Redis', nats: 'NATS', exchange: 'the exchange' } as const;
 
@@ -17,10 +17,10 @@ type Ports<Port> = Record<Exclude<Part, 'exchange'>, Port> & { exchange?: Port |
  * @param requestedPorts each component's port, or 0 for the previous port or any free one
  * @throws ColonnadeError `unavailable` if another process is using a requested port
  */
-export async function holdLastingPorts(
+export async function holdStablePorts(
   dir: string,
   requestedPorts: Ports<number>,
-  report: Report,
+  report: ReportProgress,
 ): Promise<Ports<HeldPort> & AsyncDisposable> {
   await using stack = new AsyncDisposableStack();
   const heldPorts: Partial<Record<Part, HeldPort>> = {};
@@ -34,7 +34,7 @@ export async function holdLastingPorts(
     const heldPort = stack.use(
       await (port ? holdRequested(part, port) : holdPreviousOrFree(part, file, report)),
     );
-    await reserve(heldPort.port);
+    await reservePort(heldPort.port);
     await writeFile(file, `${heldPort.port}\n`);
     heldPorts[part] = heldPort;
   }
@@ -55,11 +55,11 @@ async function holdRequested(part: Part, port: number): Promise<HeldPort> {
   });
 }
 
-async function holdPreviousOrFree(part: Part, file: string, report: Report): Promise<HeldPort> {
+async function holdPreviousOrFree(part: Part, file: string, report: ReportProgress): Promise<HeldPort> {
   const previousPort = Number(await readFile(file, 'utf8').catch(() => '0'));
   const heldPort = previousPort > 0 ? await holdPort(previousPort).catch(() => undefined) : undefined;
   if (heldPort !== undefined) return heldPort;
-  const fallback = await holdPort(await freePort());
+  const fallback = await holdPort(await findFreePort());
   if (previousPort > 0)
     report(
       `port ${previousPort} is in use, so ${DISPLAY_NAMES[part]} moves to ${fallback.port}; update its clients`,

@@ -3,7 +3,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { Redis } from 'ioredis';
-import type { RedisServer, Report } from './servers/index.ts';
+import type { RedisServer, ReportProgress } from './servers/index.ts';
 
 /** Runs ACL commands as the Redis administrator, then saves the users so that they survive a restart. */
 export async function changeRedisUsers(
@@ -26,14 +26,14 @@ export async function changeRedisUsers(
  * Keeps Redis's users in sync with the files that pillar-api writes to its REDIS_USERS_DIR. The first sync finishes
  * before this returns.
  */
-export async function followRedisUsers(
+export async function watchRedisUsers(
   dir: string,
   redis: RedisServer,
-  report: Report,
+  report: ReportProgress,
 ): Promise<AsyncDisposable> {
   let loaded = new Map<string, string>();
   const load = async () => {
-    const users = await readUsers(dir);
+    const users = await readRedisUsers(dir);
     const added = [...users].filter(([user, rules]) => loaded.get(user) !== rules);
     const changes = [
       ...added.map(([user, rules]) => ['SETUSER', user, ...rules.split(' ')]),
@@ -53,7 +53,7 @@ export async function followRedisUsers(
 }
 
 /** Returns each user's ACL rules. Each file has one line: `user NAME RULES`. */
-export async function readUsers(dir: string): Promise<Map<string, string>> {
+export async function readRedisUsers(dir: string): Promise<Map<string, string>> {
   const users = new Map<string, string>();
   for (const name of (await readdir(dir)).filter((entry) => entry.endsWith('.acl'))) {
     const [, user, rules] = /^user (\S+) (.+)/u.exec(await readFile(path.join(dir, name), 'utf8')) ?? [];

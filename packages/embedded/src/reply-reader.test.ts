@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, test } from 'node:test';
 import { Redis } from 'ioredis';
-import { redisForTests } from '../../../test/support/servers.ts';
+import { startTestRedis } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createReplyReader, type ReplyReader } from './reply-reader.ts';
 import type { RedisServer } from './servers/index.ts';
@@ -20,7 +20,7 @@ const isSettled = async (promise: Promise<unknown>): Promise<boolean> =>
   (await Promise.race([promise, Promise.resolve('not yet')])) !== 'not yet';
 
 before(async () => {
-  server = await redisForTests();
+  server = await startTestRedis();
   pusher = open();
 });
 beforeEach(() => {

@@ -8,7 +8,7 @@ import {
   type BusUser,
   ColonnadeError,
   createBridgeKey,
-  publicBridgeKey,
+  derivePublicBridgeKey,
 } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
@@ -77,7 +77,7 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
     redisMergerPasswordFile: redisMerger.file,
     redisMergerPassword: redisMerger.text,
     redisAdminPassword: redisAdmin.text,
-    bridgeKey: bridge && { file: bridge.file, publicKey: publicBridgeKey(bridge.text, bridge.file) },
+    bridgeKey: bridge && { file: bridge.file, publicKey: derivePublicBridgeKey(bridge.text, bridge.file) },
     kekFile,
     rootKeyFile,
     adminTokenFile: admin.file,

@@ -2,11 +2,11 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { text as readText } from 'node:stream/consumers';
 import type { BusUser } from '@colonnade/contracts';
-import { type ProgramName, programOf } from '@colonnade/service-kit/programs';
+import { getProgramPath, type ProgramName } from '@colonnade/service-kit/programs';
 import { startChild } from './servers/child.ts';
-import { freePort } from './servers/free-port.ts';
-import { type RunningServer, superviseServer, waitReady } from './servers/supervise.ts';
-import type { Report } from './servers/tools.ts';
+import { findFreePort } from './servers/free-port.ts';
+import { type RunningServer, superviseServer, waitUntilReady } from './servers/supervise.ts';
+import type { ReportProgress } from './servers/tools.ts';
 
 type ServiceName = BusUser & ProgramName;
 
@@ -23,13 +23,13 @@ export type ServiceOptions = {
   portVariable: string;
   logFile: string;
   /** Receives progress messages if the service is slow to start. */
-  report?: Report;
+  report?: ReportProgress;
 };
 
 /** Starts a service and waits for its ready line. @throws ColonnadeError `unavailable` with the end of its log */
 export async function startService(options: ServiceOptions): Promise<ServiceProcess> {
   const { name, logFile, portVariable } = options;
-  const port = String(Number(options.env[portVariable]) || (await freePort()));
+  const port = String(Number(options.env[portVariable]) || (await findFreePort()));
   const launch = async () => {
     const logOffset = await stat(logFile).then(
       (stats) => stats.size,
@@ -37,7 +37,7 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     );
     const child = await startChild({
       command: process.execPath,
-      args: [options.main ?? programOf(name)],
+      args: [options.main ?? getProgramPath(name)],
       logFile,
       env: { ...getInheritedEnv(), ...options.env, [portVariable]: port },
     });
@@ -45,7 +45,7 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
     const isQuiet = ['warn', 'error', 'fatal', 'silent'].includes(options.env.LOG_LEVEL ?? '');
     const probe = () =>
       isQuiet ? probeHealth(`http://127.0.0.1:${port}`) : readReadyUrl(logFile, logOffset);
-    const url = await waitReady(name, child, logFile, probe, options);
+    const url = await waitUntilReady(name, child, logFile, probe, options);
     return { child, url };
   };
   const first = await launch();

@@ -2,32 +2,32 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connectBus, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
-import { ColonnadeError, mergerAclRules } from '@colonnade/contracts';
+import { connectBus, getPublicKeys, renderNatsConfig } from '@colonnade/bus';
+import { buildMergerAclRules, ColonnadeError } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import { startExchange } from './exchange.ts';
-import { holdLastingPorts, releasePort } from './lasting-port.ts';
+import { holdStablePorts, releasePort } from './lasting-port.ts';
 import { type InstallationSecrets, loadSecrets } from './secrets.ts';
 import type { HeldPort } from './servers/hold-port.ts';
 import {
   findServers,
-  NATS,
+  NATS_SERVER_SPEC,
   type NatsServer,
-  REDIS,
+  REDIS_SERVER_SPEC,
   type RedisServer,
   type RunningServer,
   startNats,
   startRedis,
 } from './servers/index.ts';
 import { createProgressReporter } from './servers/supervise.ts';
-import type { Report } from './servers/tools.ts';
+import type { ReportProgress } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
 
 export type StackOptions = {
   /** The folder for the whole installation: secrets, store, streams and logs. */
   dir: string;
   /** Receives a progress message for each step. */
-  report: Report;
+  report: ReportProgress;
   mergers?: number;
   /** The ACL rules of users that Redis knows from the start, so that it never refuses a master that is reconnecting. */
   redisUsers?: ReadonlyMap<string, string>;
@@ -110,12 +110,12 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   await mkdir(logs, { recursive: true, mode: 0o700 });
   const secrets = await loadSecrets(path.join(dir, 'secrets'), path.join(dir, 'kms', 'keyring'));
   const requestedPorts = { api: options.httpPort ?? 0, redis: 0, nats: 0, exchange: options.exchangePort };
-  const ports = cleanup.use(await holdLastingPorts(dir, requestedPorts, report));
+  const ports = cleanup.use(await holdStablePorts(dir, requestedPorts, report));
   const announce = <T extends AsyncDisposable & { url: string }>(name: string, part: T): T => {
     report(`${name} on ${part.url}`);
     return part;
   };
-  const binaries = await findServers({ nats: NATS, redis: REDIS }, { report });
+  const binaries = await findServers({ nats: NATS_SERVER_SPEC, redis: REDIS_SERVER_SPEC }, { report });
   const launchExchange = (heldPort: HeldPort) =>
     startExchange(options, binaries.nats.path, heldPort).catch(options.onExchangeFailed);
   const startingServers = [
@@ -213,7 +213,7 @@ async function useAll<const Starts extends readonly (Promise<AsyncDisposable | u
  * Waits for /readyz, because a service logs its ready line before it has connected to the others.
  * @throws ColonnadeError `unavailable` if the service exits
  */
-async function waitUntilReady(service: ServiceProcess, report: Report): Promise<void> {
+async function waitUntilReady(service: ServiceProcess, report: ReportProgress): Promise<void> {
   const { name, url, logFile } = service;
   let reason = 'no answer';
   const hasExited = watchExit(service);
@@ -249,7 +249,7 @@ async function launchNats(
   const configText = renderNatsConfig({
     host: '127.0.0.1',
     port: -1,
-    publicKeys: publicKeysOf(secrets.busNkeys),
+    publicKeys: getPublicKeys(secrets.busNkeys),
     syncAlways,
     // Effectively unlimited, because each stream has its own limit, which may have been higher on an earlier start.
     maxFileBytes: 2 ** 50,
@@ -267,7 +267,7 @@ async function launchRedis(
   binary: string,
   heldPort: HeldPort,
 ): Promise<RedisServer> {
-  const merger = `user ${REDIS_MERGER_USER} ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
+  const merger = `user ${REDIS_MERGER_USER} ${buildMergerAclRules(secrets.redisMergerPassword).join(' ')}`;
   return startRedis({
     binary,
     port: await releasePort(heldPort),

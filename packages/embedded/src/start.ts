@@ -3,18 +3,23 @@ import { mkdir, mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createApiClient } from '@colonnade/api-client';
-import { encodeTree, parseCompatibility, warnOfCompatibility, zExplained } from '@colonnade/contracts';
+import {
+  encodeTree,
+  parseCompatibility,
+  warnIfInvalidCompatibility,
+  zExplainResponse,
+} from '@colonnade/contracts';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
-import { orderedText } from '@colonnade/value';
+import { stringifyOrdered } from '@colonnade/value';
 import { connectBridge } from './bridge-client.ts';
 import { writeCliEnv } from './cli-env.ts';
 import { createConsoleLink } from './console-link.ts';
-import { demonstrate, renderDemonstration } from './demo.ts';
+import { formatDemoResult, runDemo } from './demo.ts';
 import { findFailingChecks } from './failing-checks.ts';
-import { givenSettings, ignoredSettings } from './given-settings.ts';
+import { getForwardedSettings, listIgnoredSettings } from './given-settings.ts';
 import { keepRunning } from './keep-running.ts';
 import { lockFolder } from './lock-folder.ts';
-import { followRedisUsers, readUsers } from './redis-users.ts';
+import { readRedisUsers, watchRedisUsers } from './redis-users.ts';
 import { loadSample } from './sample/load.ts';
 import type { RunningServer } from './servers/index.ts';
 import type { ServiceProcess } from './service-process.ts';
@@ -59,9 +64,9 @@ export async function start(options: StartOptions): Promise<void> {
     process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(5)} s] ${text}\n`);
   await using cleanup = new AsyncDisposableStack();
   const dir = await prepareFolder(options, cleanup);
-  const ignored = ignoredSettings(env);
+  const ignored = listIgnoredSettings(env);
   if (ignored.length > 0) report(`ignoring settings that this command manages itself: ${ignored.join(', ')}`);
-  warnOfCompatibility(env.COMPATIBILITY, report);
+  warnIfInvalidCompatibility(env.COMPATIBILITY, report);
   const signals = watchSignals();
   const redisUsers = path.join(dir, 'redis-users');
   await mkdir(redisUsers, { recursive: true, mode: 0o700 });
@@ -74,7 +79,7 @@ export async function start(options: StartOptions): Promise<void> {
       dir,
       report,
       mergers: options.mergers,
-      redisUsers: await readUsers(redisUsers),
+      redisUsers: await readRedisUsers(redisUsers),
       httpPort: options.httpPort,
       // Nothing could connect to the exchange before `--once` exits.
       exchangePort: options.exchangePort ?? (options.once ? undefined : 0),
@@ -92,7 +97,7 @@ export async function start(options: StartOptions): Promise<void> {
           AUDIT_POLICY_FILE: _policy,
           AUDIT_WEBHOOK_CONFIG_FILE: _webhook,
           ...settings
-        } = givenSettings(name, env);
+        } = getForwardedSettings(name, env);
         return name === 'pillar-api' ? { ...settings, REDIS_USERS_DIR: redisUsers } : settings;
       },
     }),
@@ -104,7 +109,7 @@ export async function start(options: StartOptions): Promise<void> {
   });
   // Sync the users after loading the sample, because a real master with the same name may have replaced a sample
   // master's password.
-  cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
+  cleanup.use(await watchRedisUsers(redisUsers, stack.redis, report));
   warnings.push(...(await listReadinessWarnings(stack)));
   const stopRequested = signals.untilStop();
   if (options.once) {
@@ -152,7 +157,7 @@ async function loadAndShowSample(
   const credentials = masters.get(DEMO_MINION.master);
   if (credentials === undefined || options.empty) {
     report('ready');
-    if (options.json) process.stdout.write(`${orderedText({ api: stack.api.url })}\n`);
+    if (options.json) process.stdout.write(`${stringifyOrdered({ api: stack.api.url })}\n`);
     return false;
   }
   report(`sample estate loaded: masters ${[...masters.keys()].join(', ')}`);
@@ -165,10 +170,10 @@ async function loadAndShowSample(
     token: credentials.token,
     bridgeKey: stack.secrets.bridgeKey?.publicKey,
   });
-  const demo = await demonstrate(bridge.ask, api, DEMO_MINION.master, DEMO_MINION.minionId);
+  const demo = await runDemo(bridge.ask, api, DEMO_MINION.master, DEMO_MINION.minionId);
   const { pillar, explanation } = demo;
-  const document = { pillar, explanation: encodeTree(zExplained, explanation), api: stack.api.url };
-  process.stdout.write(options.json ? `${orderedText(document)}\n` : `\n${renderDemonstration(demo)}\n\n`);
+  const document = { pillar, explanation: encodeTree(zExplainResponse, explanation), api: stack.api.url };
+  process.stdout.write(options.json ? `${stringifyOrdered(document)}\n` : `\n${formatDemoResult(demo)}\n\n`);
   return true;
 }
 

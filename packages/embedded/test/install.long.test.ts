@@ -7,7 +7,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { type RunOptions, runInPipe, runInTerminal } from '../../../test/support/terminal.ts';
+import { type CommandContext, runInPipe, runInTerminal } from '../../../test/support/terminal.ts';
 import { findNatsServer, findRedisServer } from '../src/servers/index.ts';
 import { findOnPath, installOnce, runCommand } from '../src/servers/tools.ts';
 
@@ -174,7 +174,7 @@ describe('Homebrew', { skip: skipUnlessOnPath('python3') }, () => {
     await findRedisServer({ report: console.error });`;
   const argv = [process.execPath, '--input-type=module', '-e', program] as const;
 
-  async function withFakeBrew(cwd: string): Promise<RunOptions> {
+  async function withFakeBrew(cwd: string): Promise<CommandContext> {
     const env = await createBareEnv(cwd, ['sh', 'cp']);
     await writeProgram(cwd, 'bottle', 'echo Redis server v=8.0.0');
     await writeProgram(cwd, 'brew', 'if [ $1 = install ]; then cp bin/bottle bin/redis-server; else pwd; fi');

@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:net';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { Redis } from 'ioredis';
-import { findForTests, natsForTests, redisForTests, skipWithout } from '../../../test/support/servers.ts';
+import { findTestServer, skipWithout, startTestNats, startTestRedis } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type RedisServer, startNats, startRedis } from '../src/servers/index.ts';
 
@@ -30,7 +30,7 @@ async function readGreeting(port: number): Promise<string> {
 
 describe('startNats', { skip }, () => {
   it('listens only on loopback and restarts on the same port', async () => {
-    await using nats = await natsForTests({ configText: 'host: 0.0.0.0\nport: 4222' });
+    await using nats = await startTestNats({ configText: 'host: 0.0.0.0\nport: 4222' });
     const { port, pid } = nats;
     assert.notEqual(port, 4222);
     assert.match(await readFile(nats.logFile, 'utf8'), new RegExp(`connections on 127.0.0.1:${port}`));
@@ -42,7 +42,7 @@ describe('startNats', { skip }, () => {
   });
 
   it('is fully suspended once a SIGSTOP call resolves', { skip: process.platform !== 'linux' }, async () => {
-    await using nats = await natsForTests({ configText: '' });
+    await using nats = await startTestNats({ configText: '' });
     for (let round = 0; round < 20; round++) {
       await nats.kill('SIGSTOP');
       const threads = `/proc/${nats.pid}/task`;
@@ -54,7 +54,7 @@ describe('startNats', { skip }, () => {
 
   it('hides its configuration and store from other local users', async () => {
     await using dir = await tempDir('nats');
-    const { path: binary } = await findForTests('nats');
+    const { path: binary } = await findTestServer('nats');
     await using nats = await startNats({ binary, dir: dir.path, configText: '' });
     assert.equal((await stat(path.join(dir.path, 'nats.conf'))).mode & 0o777, 0o600);
     assert.equal((await stat(path.join(dir.path, 'jetstream'))).mode & 0o777, 0o700);
@@ -62,7 +62,7 @@ describe('startNats', { skip }, () => {
   });
 
   it('explains why it failed to start', async () => {
-    await assert.rejects(natsForTests({ configText: 'authorization { oops' }), {
+    await assert.rejects(startTestNats({ configText: 'authorization { oops' }), {
       name: 'ColonnadeError',
       code: 'unavailable',
       message: /nats-server ended with exit code 1; the end of .*nats\.log/s,
@@ -72,7 +72,7 @@ describe('startNats', { skip }, () => {
 
 describe('startRedis', { skip }, () => {
   it('rejects anonymous clients and accepts the administrator with the generated password', async () => {
-    await using redis = await redisForTests();
+    await using redis = await startTestRedis();
     await using admin = connectAdmin(redis);
     assert.equal(await admin.ping(), 'PONG');
     await using anonymous = connectAdmin({ ...redis, adminUser: 'default', adminPassword: '' });
@@ -85,7 +85,7 @@ describe('startRedis', { skip }, () => {
 
   it('is configured to write no data to disk', async () => {
     await using dir = await tempDir('redis');
-    const { path: binary } = await findForTests('redis');
+    const { path: binary } = await findTestServer('redis');
     await using redis = await startRedis({ binary, dir: dir.path });
     await using admin = connectAdmin(redis);
     const getSetting = async (name: string) => ((await admin.config('GET', name)) as string[])[1];
@@ -103,7 +103,7 @@ describe('startRedis', { skip }, () => {
   });
 
   it('keeps its port and saved users across a restart, but not its data', async () => {
-    await using redis = await redisForTests({ aclUsers: ['user first on nopass +ping'] });
+    await using redis = await startTestRedis({ aclUsers: ['user first on nopass +ping'] });
     await using admin = connectAdmin(redis);
     await admin.acl('SETUSER', 'second', 'on', 'nopass', '+ping');
     await admin.acl('SAVE');
@@ -118,18 +118,21 @@ describe('startRedis', { skip }, () => {
   });
 
   it('also listens on a Unix socket if asked', async () => {
-    await using redis = await redisForTests({ unixSocket: true });
+    await using redis = await startTestRedis({ unixSocket: true });
     assert.ok((await stat(redis.unixSocket as string)).isSocket());
   });
 
   it('rejects a multiline ACL rule and a port that is in use', async () => {
-    await assert.rejects(redisForTests({ aclUsers: ['user a\nuser b on nopass +@all'] }), {
+    await assert.rejects(startTestRedis({ aclUsers: ['user a\nuser b on nopass +@all'] }), {
       code: 'bad_request',
     });
     const { promise, resolve } = Promise.withResolvers<void>();
     await using blocker = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1', resolve);
     await promise;
     const { port } = blocker.address() as { port: number };
-    await assert.rejects(redisForTests({ port }), { code: 'unavailable', message: /Address already in use/ });
+    await assert.rejects(startTestRedis({ port }), {
+      code: 'unavailable',
+      message: /Address already in use/,
+    });
   });
 });

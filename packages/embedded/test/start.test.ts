@@ -6,10 +6,10 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import { tempDir } from '../../../test/support/temp.ts';
-import { holdLastingPorts } from '../src/lasting-port.ts';
+import { holdStablePorts } from '../src/lasting-port.ts';
 import { loadSecrets } from '../src/secrets.ts';
 import { holdPort } from '../src/servers/hold-port.ts';
-import { startChild, waitReady } from '../src/servers/index.ts';
+import { startChild, waitUntilReady } from '../src/servers/index.ts';
 
 test('waits for a component that takes hours to start, and reports progress', async (t) => {
   await using dir = await tempDir('slow');
@@ -25,7 +25,7 @@ test('waits for a component that takes hours to start, and reports progress', as
   };
   const messages: string[] = [];
   assert.equal(
-    await waitReady('part', child, logFile, probe, { report: (text) => messages.push(text) }),
+    await waitUntilReady('part', child, logFile, probe, { report: (text) => messages.push(text) }),
     'ready',
   );
   assert.deepEqual(messages, [
@@ -39,7 +39,7 @@ test('stops waiting for a component that has exited', async () => {
   const logFile = path.join(dir.path, 'log');
   const child = await startChild({ command: 'sh', args: ['-c', 'echo no; exit 3'], logFile });
   await assert.rejects(
-    waitReady('part', child, logFile, async () => undefined),
+    waitUntilReady('part', child, logFile, async () => undefined),
     /part ended with exit code 3.*no/su,
   );
 });
@@ -48,7 +48,7 @@ const ANY_PORTS = { api: 0, redis: 0, nats: 0, exchange: 0 };
 
 async function choosePorts(dir: string, requestedPorts = {}) {
   const messages: string[] = [];
-  await using heldPorts = await holdLastingPorts(dir, { ...ANY_PORTS, ...requestedPorts }, (text) =>
+  await using heldPorts = await holdStablePorts(dir, { ...ANY_PORTS, ...requestedPorts }, (text) =>
     messages.push(text),
   );
   const { api, redis, nats, exchange } = heldPorts;

@@ -1,8 +1,8 @@
 import { type BulkRecord, ColonnadeError, decodeTree, matchesGlob, zBulkRecord } from '@colonnade/contracts';
 import { fromPlain, type Value, type ValueObject } from '@colonnade/value';
-import { plainOf, readKey, sealScalars } from '@colonnade/value/outline';
-import type { Converted, Note, Problem } from './problem.ts';
-import { hasKeys, readSls } from './read-sls.ts';
+import { decodeOutlineKey, markScalarsSecret, outlineToValue } from '@colonnade/value/outline';
+import type { ConversionResult, FileProblem, FileWarning } from './problem.ts';
+import { isPlainMapping, readSls } from './read-sls.ts';
 
 const SUFFIX = /\.(?:yaml|yml|sls)$/iu;
 
@@ -11,13 +11,13 @@ const SUFFIX = /\.(?:yaml|yml|sls)$/iu;
  * with `master`, which is created if it doesn't exist.
  * @param options `secrets` lists globs for the names of pillars to encrypt
  */
-export function recordsFromMinionFiles(
+export function convertMinionFiles(
   files: ReadonlyMap<string, string>,
   { master, secrets = [] }: { master: string; secrets?: readonly string[] },
-): Converted {
+): ConversionResult {
   const records: BulkRecord[] = [{ kind: 'master', id: master }];
-  const problems: Problem[] = [];
-  const notes: Note[] = [];
+  const problems: FileProblem[] = [];
+  const notes: FileWarning[] = [];
   const matchedSecretGlobs = new Set<string>();
   const seen = new Map<string, string>();
   for (const file of [...files.keys()].sort()) {
@@ -41,7 +41,7 @@ export function recordsFromMinionFiles(
   return { records, problems, notes, sealed: matchedSecretGlobs };
 }
 
-export type Target =
+export type PillarTarget =
   | { tgt_type: 'root' }
   | { tgt_type: 'minion'; master: string; minion_id: string }
   | { tgt_type: 'collection'; collection_id: string };
@@ -52,18 +52,18 @@ export type Target =
  */
 export function addPillars(
   records: BulkRecord[],
-  problems: Problem[],
+  problems: FileProblem[],
   file: string,
-  target: Target,
+  target: PillarTarget,
   pillars: ValueObject,
   {
     secrets,
     sealed: matchedSecretGlobs,
     notes,
-  }: { secrets: readonly string[]; sealed: Set<string>; notes: Note[] },
+  }: { secrets: readonly string[]; sealed: Set<string>; notes: FileWarning[] },
 ): void {
   for (const key of Object.keys(pillars).sort()) {
-    const [name, outline] = [readKey(key), pillars[key] as Value];
+    const [name, outline] = [decodeOutlineKey(key), pillars[key] as Value];
     if (typeof name !== 'string') {
       problems.push({ file, reason: `the pillar name ${name} is a number; put it in quotes` });
       continue;
@@ -72,25 +72,25 @@ export function addPillars(
     for (const glob of globs) matchedSecretGlobs.add(glob);
     const [record, value, isSecret] = [
       { kind: 'pillar', ...target, name },
-      plainOf(outline),
+      outlineToValue(outline),
       globs.length > 0,
     ];
     if (value !== undefined) {
       addRecord(records, problems, file, isSecret ? { ...record, is_secret: true } : record, { value });
       continue;
     }
-    if (isSecret && hasKeys(outline)) {
+    if (isSecret && isPlainMapping(outline)) {
       const reason = `warning: each field of ${JSON.stringify(name)} is encrypted separately, so its keys stay readable`;
       notes.push({ file, reason });
     }
-    addRecord(records, problems, file, record, { outline: isSecret ? sealScalars(outline) : outline });
+    addRecord(records, problems, file, record, { outline: isSecret ? markScalarsSecret(outline) : outline });
   }
 }
 
 /** Validates the record as the import will, so that an error can name the file it came from. */
 function addRecord(
   records: BulkRecord[],
-  problems: Problem[],
+  problems: FileProblem[],
   file: string,
   record: object,
   content?: ValueObject,

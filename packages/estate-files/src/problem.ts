@@ -2,10 +2,10 @@ import type { BulkRecord } from '@colonnade/contracts';
 import type { Respelling } from '@colonnade/value';
 
 /** The reason a file was rejected. Line numbers start at 1. */
-export type Problem = { file: string; line?: number; reason: string };
+export type FileProblem = { file: string; line?: number; reason: string };
 
 /** A warning that doesn't block the import. */
-export type Note = {
+export type FileWarning = {
   file: string;
   line?: number;
   reason: string;
@@ -14,10 +14,10 @@ export type Note = {
 };
 
 /** If there are problems, the records are incomplete and should not be imported. */
-export type Converted = {
+export type ConversionResult = {
   records: BulkRecord[];
-  problems: Problem[];
-  notes: Note[];
+  problems: FileProblem[];
+  notes: FileWarning[];
   /** The `secrets` globs that matched at least one pillar. */
   sealed: ReadonlySet<string>;
 };

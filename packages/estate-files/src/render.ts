@@ -1,15 +1,15 @@
 import { matchesGlob } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
-import type { Note, Problem } from './problem.ts';
+import type { FileProblem, FileWarning } from './problem.ts';
 import { mergeValues, readSls } from './read-sls.ts';
 
-export type Files = ReadonlyMap<string, string>;
+export type SlsFiles = ReadonlyMap<string, string>;
 
 /**
  * Assembles a minion's pillar from SLS files, in the same order and with the same repetitions as Salt's
  * `render_pillar`. Each problem is reported once, no matter how often its file is read.
  */
-export type Renderer = {
+export type SlsRenderer = {
   /** Reads a single file without following its includes. */
   read(file: string): ValueObject | undefined;
   render(names: readonly string[]): ValueObject;
@@ -21,15 +21,15 @@ export type Renderer = {
  */
 type VisitedFiles = Map<string, ValueObject>;
 
-export function createRenderer(
-  files: Files,
-  problems: Problem[],
-  notes: Note[],
+export function createSlsRenderer(
+  files: SlsFiles,
+  problems: FileProblem[],
+  notes: FileWarning[],
   secrets: readonly string[],
-): Renderer {
+): SlsRenderer {
   const cache = new Map<string, ValueObject | undefined>();
   const reportedKeys = new Set<string>();
-  const report = (...newProblems: Problem[]) => {
+  const report = (...newProblems: FileProblem[]) => {
     for (const problem of newProblems) {
       const key = JSON.stringify(problem);
       if (!reportedKeys.has(key)) problems.push(problem);
@@ -96,14 +96,14 @@ function createEmptyMapping(): ValueObject {
 const GLOB = /[*?[]/u;
 
 /** Lists all SLS names in the order in which Salt expands a glob. */
-function listSlsNames(files: Files): readonly string[] {
+function listSlsNames(files: SlsFiles): readonly string[] {
   const paths = [...files.keys()].filter((path) => path.endsWith('.sls'));
   return [
     ...new Set(paths.map((path) => path.replace(/(?:\/init)?\.sls$/u, '').replaceAll('/', '.'))),
   ].sort();
 }
 
-function findSlsFile(files: Files, name: string): string | undefined {
+function findSlsFile(files: SlsFiles, name: string): string | undefined {
   const stem = name.replaceAll('.', '/');
   return [`${stem}.sls`, `${stem}/init.sls`].find((path) => files.has(path));
 }
@@ -113,7 +113,7 @@ function findSlsFile(files: Files, name: string): string | undefined {
  * includes the top-level `x`, if that exists.
  */
 function resolveInclude(
-  files: Files,
+  files: SlsFiles,
   name: string,
   file: string,
   included: string,

@@ -1,6 +1,6 @@
 import { matchesGlob } from '@colonnade/contracts';
-import { createKeyFinder, isMapping, type Value, type ValueObject } from '@colonnade/value';
-import type { Problem } from './problem.ts';
+import { createKeyLineFinder, isMapping, type Value, type ValueObject } from '@colonnade/value';
+import type { FileProblem } from './problem.ts';
 
 /** A top file target and its SLS names, in order. */
 export type TopEntry = { match: string; names: readonly string[] } & (
@@ -15,22 +15,22 @@ export type TopOptions = {
   environment?: string;
 };
 
-export const TOP = 'top.sls';
+export const TOP_FILE = 'top.sls';
 /** A literal ID, with no glob or compound syntax. */
 const MINION_ID = /^[A-Za-z0-9_.-]+$/u;
 const GLOB = /^[A-Za-z0-9_.*?[\]!-]+$/u;
 
 /** Returns a top file's targets in order. Unsupported ones are added to `problems` with their line numbers. */
-export function readTop(
+export function parseTopFile(
   top: ValueObject,
   text: string,
   { collections = {}, environment = 'base' }: TopOptions,
-  problems: Problem[],
+  problems: FileProblem[],
 ): readonly TopEntry[] {
-  const findLine = createKeyFinder(text);
+  const findLine = createKeyLineFinder(text);
   const addProblem = (path: readonly string[], reason: string) => {
     const line = findLine(path);
-    problems.push({ file: TOP, ...(line === undefined ? {} : { line }), reason });
+    problems.push({ file: TOP_FILE, ...(line === undefined ? {} : { line }), reason });
     return [];
   };
   for (const other of Object.keys(top).filter((name) => name !== environment)) {

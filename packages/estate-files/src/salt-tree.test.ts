@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseValue, toPlain } from '@colonnade/value';
-import { linesOf } from './lines.ts';
-import { recordsFromMinionFiles } from './minion-files.ts';
-import type { Converted } from './problem.ts';
-import { recordsFromSaltTree } from './salt-tree.ts';
+import { toJsonLines } from './lines.ts';
+import { convertMinionFiles } from './minion-files.ts';
+import type { ConversionResult } from './problem.ts';
+import { convertSaltTree } from './salt-tree.ts';
 
 const convertTree = (files: Record<string, string>, options = {}) =>
-  recordsFromSaltTree(new Map(Object.entries(files)), { master: 'salt-a', ...options });
-const toPlainRecords = ({ records }: Converted) =>
-  [...linesOf(records)].map((line) => toPlain(parseValue(line.trim())) as Record<string, unknown>);
+  convertSaltTree(new Map(Object.entries(files)), { master: 'salt-a', ...options });
+const toPlainRecords = ({ records }: ConversionResult) =>
+  [...toJsonLines(records)].map((line) => toPlain(parseValue(line.trim())) as Record<string, unknown>);
 
 const TREE = {
   'top.sls':
@@ -136,7 +136,7 @@ test('converts one file per minion', () => {
     ['bad:id.yaml', 'x: 1\n'],
     ['c.example.yaml', 'on: push\n'],
   ]);
-  const converted = recordsFromMinionFiles(files, { master: 'salt-a', secrets: ['password'] });
+  const converted = convertMinionFiles(files, { master: 'salt-a', secrets: ['password'] });
   const target = { kind: 'pillar', tgt_type: 'minion', master: 'salt-a' };
   assert.deepEqual(toPlainRecords(converted), [
     { kind: 'master', id: 'salt-a' },
@@ -157,7 +157,7 @@ test('tags, numeric keys and bytes produce an outline whose markers merge as lea
     ['a.sls', 'db: {host: {a: 1}, pin: !ref x}\npins: {80: one}\n"!odd": {"!key": 1}\n'],
     ['b.sls', 'db:\n  host: !ref x\n  pin: !secret ab #cd\n  blob: !!binary /w==\n'],
   ]);
-  const converted = recordsFromSaltTree(files, { master: 'salt', secrets: ['pins'] });
+  const converted = convertSaltTree(files, { master: 'salt', secrets: ['pins'] });
   const root = { kind: 'pillar', tgt_type: 'root' };
   const db = { host: { '!ref': 'x' }, pin: { '!secret': 'ab' }, blob: { '!binary': '/w==' } };
   assert.deepEqual(toPlainRecords(converted), [

@@ -4,13 +4,13 @@ import type { EstateReader, EstateStore } from './port.ts';
 import { openSqliteReader, openSqliteStore } from './sqlite/store.ts';
 
 /** The location of an existing or future estate. */
-export type EstatePlace = { kind: 'sqlite'; path: string } | ({ kind: 'mongodb' } & MongoOptions);
+export type EstateLocation = { kind: 'sqlite'; path: string } | ({ kind: 'mongodb' } & MongoOptions);
 
 /**
  * Parses `sqlite:///path` or `mongodb://host:port,…/database?options` (also `mongodb+srv://`).
  * @throws Error that names the problem without quoting the input, which might contain a password
  */
-export function parsePlace(text: string): EstatePlace {
+export function parseEstateLocation(text: string): EstateLocation {
   if (text.startsWith('sqlite:')) return { kind: 'sqlite', path: parseSqlitePath(text) };
   const [, hosts, database, options = ''] =
     /^(mongodb(?:\+srv)?:\/\/[^/?]+)\/([^/?]+)(\?.*)?$/u.exec(text) ?? [];
@@ -34,7 +34,7 @@ function parseSqlitePath(text: string): string {
  * @throws ColonnadeError `unavailable` | `misconfigured`
  */
 export function openEstateStore(
-  location: EstatePlace,
+  location: EstateLocation,
   {
     onWarning,
     ...options
@@ -54,7 +54,7 @@ export function openEstateStore(
  * @throws ColonnadeError `misconfigured`
  */
 export function openEstateReader(
-  location: EstatePlace,
+  location: EstateLocation,
   onWarning?: MongoOptions['onWarning'],
 ): Promise<EstateReader> {
   return location.kind === 'sqlite'

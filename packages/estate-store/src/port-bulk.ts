@@ -2,7 +2,7 @@ import type { TgtType } from '@colonnade/contracts';
 import type { ImportBatch, ImportChange } from './mutations/import.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
-import type { MinionPick } from './records/rows.ts';
+import type { MinionSelector } from './records/rows.ts';
 import type { Clock } from './records/traces.ts';
 
 /**
@@ -53,7 +53,7 @@ export interface PickReads {
   /** Keys are `master/id`. */
   pickInventories(keys: readonly string[]): Promise<ReadonlyMap<string, Records['inventories'] | undefined>>;
   /** Returns `master/id` keys in no particular order. It reads only an index, so it can return a whole estate's. */
-  pickMinionKeys(selector: MinionPick): Promise<readonly string[]>;
+  pickMinionKeys(selector: MinionSelector): Promise<readonly string[]>;
   /** Returns the collections in key order, as the same object until one of them changes. */
   listCollections(): Promise<readonly Records['collections'][]>;
 }
@@ -88,7 +88,7 @@ export type PillarSearch = {
 export interface BulkReads extends PickReads {
   openView(): Promise<EstateView>;
   /**
-   * Scans the next SEARCH_SLICE pillars in pid order and returns the matches. A page can be empty even though more
+   * Scans the next SEARCH_SLICE_SIZE pillars in pid order and returns the matches. A page can be empty even though more
    * follow. Pass `next` to the following call. A search that names scopes and no value reads only those scopes.
    */
   searchPillars(
@@ -101,6 +101,6 @@ export interface BulkReads extends PickReads {
  * The number of pillars that one `searchPillars` call scans. With the largest values, that takes a few dozen
  * milliseconds.
  */
-export const SEARCH_SLICE = 200;
+export const SEARCH_SLICE_SIZE = 200;
 
 export interface BulkStore extends ImportWrites, BulkReads {}

@@ -1,6 +1,6 @@
-import type { RecordsWithHistory, State } from './records/former.ts';
-import type { NewestAsk } from './records/history-rows.ts';
-import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars.ts';
+import type { RecordState, RecordsWithHistory } from './records/former.ts';
+import type { NewestVersionsQuery } from './records/history-rows.ts';
+import type { HistoryFloor, PillarVersion, VersionMetadata } from './records/pillars.ts';
 import type { Clock } from './records/traces.ts';
 import type { Page, PageRequest } from './rules/page.ts';
 
@@ -12,7 +12,7 @@ export type ScopePage = {
    * Sorted by pid and tick. Includes three versions of each pillar: the first, the one in effect at the given clock,
    * and the newest.
    */
-  marks: readonly VersionMark[];
+  marks: readonly VersionMetadata[];
   /** The last pid scanned, if there may be more. */
   next: string | undefined;
 };
@@ -46,8 +46,8 @@ export interface HistoryStore {
   /** Lists the versions that entered, changed in or left these scopes. A short page is the last. */
   listNewestChanges(
     scopes: readonly string[],
-    query: Omit<NewestAsk, 'fromTick'>,
-  ): Promise<readonly VersionMark[]>;
+    query: Omit<NewestVersionsQuery, 'fromTick'>,
+  ): Promise<readonly VersionMetadata[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote, unless it was purged or trimmed. */
   keepOutlined(pids: readonly string[]): Promise<readonly string[]>;
   /** Lists every pillar that was in a scope at this tick or later, in order, and possibly some that left earlier. */
@@ -70,7 +70,7 @@ export interface HistoryStore {
   readStates<T extends keyof RecordsWithHistory>(
     table: T,
     key: string,
-  ): Promise<readonly State<RecordsWithHistory[T]>[]>;
+  ): Promise<readonly RecordState<RecordsWithHistory[T]>[]>;
   /**
    * Returns the names that a minion was moved or renamed from or to, one step away.
    * @param key `master/id`, as are the results

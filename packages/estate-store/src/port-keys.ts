@@ -30,7 +30,7 @@ export interface KeyReads {
   countKeyUse(): Promise<ReadonlyMap<string, number>>;
   /**
    * Lists the values encrypted with this key in a stable order: pillars first, then versions. A page has at most
-   * `limit` values and SEALED_BYTES, unless a single value is larger.
+   * `limit` values and SEALED_PAGE_BYTES, unless a single value is larger.
    */
   listSealed(
     kid: string,
@@ -58,6 +58,6 @@ export interface KeyWrites {
 }
 
 /** The approximate size limit for one page of `listSealed`. */
-export const SEALED_BYTES = 1024 * 1024;
+export const SEALED_PAGE_BYTES = 1024 * 1024;
 
 export interface KeyStore extends KeyReads, KeyWrites {}

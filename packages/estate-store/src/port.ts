@@ -2,11 +2,11 @@ import type { TgtType } from '@colonnade/contracts';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { Value } from '@colonnade/value';
 import type { WriteBatch, WriteResult } from './mutations/batch.ts';
-import type { MinionNotes } from './mutations/note-minions.ts';
+import type { MinionEvidence } from './mutations/note-minions.ts';
 import type { BulkStore } from './port-bulk.ts';
 import type { HistoryStore } from './port-history.ts';
 import type { KeyStore } from './port-keys.ts';
-import type { StateReads } from './reads/minion-states.ts';
+import type { MinionStateReads } from './reads/minion-states.ts';
 import type { RecordReads } from './reads/records.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type {
@@ -82,7 +82,7 @@ export type StoreMember = { address: string; fault: string | null; role?: 'arbit
 export interface EstateStore
   extends EstateReader,
     RecordReads,
-    StateReads,
+    MinionStateReads,
     BulkStore,
     HistoryStore,
     KeyStore {
@@ -112,7 +112,7 @@ export interface EstateStore
    */
   noteTokenUse(id: string, atMs: number): Promise<void>;
   /** Stores evidence about minions, without advancing the clock. */
-  noteMinions(evidence: MinionNotes): Promise<void>;
+  noteMinions(evidence: MinionEvidence): Promise<void>;
   /**
    * Checks again whether the user's role covers the evidence. While it doesn't, reads find none and `noteMinions` fails
    * with `unavailable`. Stores without roles omit this method.

@@ -2,16 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { readConfig } from '@colonnade/service-kit';
-import { placeOf, storeSettings, withStoreUrl } from './settings.ts';
+import { getEstateLocation, storeSettings, withStoreUrl } from './settings.ts';
 
 const read = (env: Record<string, string>) => readConfig(storeSettings, withStoreUrl(env));
 
 test('accepts a SQLite file as a path or a URL, even with special characters in its name', () => {
   for (const path of ['/a/estate.db', '/a b/é%41?#.db']) {
-    assert.deepEqual(placeOf(read({ STORE_PATH: path })), { kind: 'sqlite', path });
+    assert.deepEqual(getEstateLocation(read({ STORE_PATH: path })), { kind: 'sqlite', path });
   }
-  assert.deepEqual(placeOf(read({ STORE_URL: 'sqlite:///a/b.db' })), { kind: 'sqlite', path: '/a/b.db' });
-  assert.deepEqual(placeOf(read({ STORE_URL: 'sqlite:///b', STORE_PATH: '/a' })), {
+  assert.deepEqual(getEstateLocation(read({ STORE_URL: 'sqlite:///a/b.db' })), {
+    kind: 'sqlite',
+    path: '/a/b.db',
+  });
+  assert.deepEqual(getEstateLocation(read({ STORE_URL: 'sqlite:///b', STORE_PATH: '/a' })), {
     kind: 'sqlite',
     path: '/b',
   });
@@ -25,7 +28,7 @@ test('accepts MongoDB hosts and a database in the URL, with the user and TLS in 
   };
   const config = read({ ...env, STORE_CA_FILE: '/ca.pem' });
   assert.ok(!inspect(config).includes('hidden'));
-  assert.deepEqual(placeOf(config), {
+  assert.deepEqual(getEstateLocation(config), {
     kind: 'mongodb',
     url: 'mongodb://a:1,b:2/?replicaSet=rs0',
     database: 'colonnade',
@@ -34,7 +37,7 @@ test('accepts MongoDB hosts and a database in the URL, with the user and TLS in 
     authDatabase: undefined,
     tls: { caFile: '/ca.pem', certificateKeyFile: undefined },
   });
-  const bare = placeOf(read({ STORE_URL: 'mongodb+srv://h/db' }));
+  const bare = getEstateLocation(read({ STORE_URL: 'mongodb+srv://h/db' }));
   assert.ok(bare.kind === 'mongodb' && bare.url === 'mongodb+srv://h/' && !('tls' in bare));
 });
 

@@ -1,17 +1,17 @@
 import { pathToFileURL } from 'node:url';
 import {
-  type ConfigOf,
   filePath,
+  type InferConfig,
   optionalSecretSetting,
   optionalSetting,
   plainText,
   setting,
 } from '@colonnade/service-kit';
-import { type EstatePlace, parsePlace } from './place.ts';
+import { type EstateLocation, parseEstateLocation } from './place.ts';
 
 /** The settings of a service that opens an estate. */
 export const storeSettings = {
-  store: setting('STORE_URL', parsePlace, {
+  store: setting('STORE_URL', parseEstateLocation, {
     help: 'The store: `sqlite:///path`, or `mongodb://host:port,…/database`. `STORE_PATH=/path` is short for `sqlite:///path`',
   }),
   storeUser: optionalSetting('STORE_USER', plainText, { help: 'MongoDB user' }),
@@ -36,7 +36,7 @@ export function withStoreUrl(env: Env): Env {
 }
 
 /** Returns the store's location from the settings, including credentials and TLS files. */
-export function placeOf(config: ConfigOf<typeof storeSettings>): EstatePlace {
+export function getEstateLocation(config: InferConfig<typeof storeSettings>): EstateLocation {
   const { store, storeUser: user, storePassword, storeAuthDatabase: authDatabase } = config;
   if (store.kind === 'sqlite') return store;
   const tls = { caFile: config.storeCaFile, certificateKeyFile: config.storeCertificateKeyFile };

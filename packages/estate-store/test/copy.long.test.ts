@@ -4,7 +4,7 @@ import { after, afterEach, before, beforeEach, describe, test } from 'node:test'
 import type { ErrorCode } from '@colonnade/contracts';
 import {
   copyStore,
-  type EstatePlace,
+  type EstateLocation,
   type EstateStore,
   type Mutation,
   openMongoStore,
@@ -175,7 +175,7 @@ async function dump(store: EstateStore) {
   };
 }
 
-const open = (location: EstatePlace) =>
+const open = (location: EstateLocation) =>
   location.kind === 'sqlite' ? openSqliteStore(location) : openMongoStore(location);
 
 describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
@@ -191,7 +191,7 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
   });
   afterEach(() => dir[Symbol.asyncDispose]());
 
-  const newSqliteLocation = (): EstatePlace => ({
+  const newSqliteLocation = (): EstateLocation => ({
     kind: 'sqlite',
     path: path.join(dir.path, `${count++}.db`),
   });
@@ -207,7 +207,7 @@ describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
     } as const;
   };
 
-  async function createSeededEstate(location: EstatePlace): Promise<EstatePlace> {
+  async function createSeededEstate(location: EstateLocation): Promise<EstateLocation> {
     await using store = await open(location);
     await seedEstate(store);
     return location;

@@ -5,15 +5,21 @@ import path from 'node:path';
 import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { ColonnadeError } from '@colonnade/contracts';
-import { apiRole, type Mutation, mergerRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
+import {
+  buildApiRole,
+  buildMergerRole,
+  type Mutation,
+  openMongoReader,
+  openMongoStore,
+} from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
-import { authority, inDays } from '../../../services/tls-rotator/test/pki.ts';
-import { makeAuthority } from '../../../test/support/certificates.ts';
+import { formatDaysFromNow, loadTestCa } from '../../../services/tls-rotator/test/pki.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
-import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { startRealBus } from '../../../test/support/real-bus.ts';
 import { startReplicaSet } from '../../../test/support/replica-set.ts';
-import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
+import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { putMaster, putMinion } from './adapter-suite/harness.ts';
@@ -71,8 +77,11 @@ async function createCertificates(dir: string) {
     const subject = ['-subj', `/CN=${name}`, '-days', '2', '-out', toPath(`${name}.pem`)];
     await openssl('req', '-x509', ...key(name), ...subject);
   }
-  const ca = authority(dir, { certFile: toPath('ca.pem'), keyFile: toPath('ca.key') });
-  const { certFile, keyFile } = ca.issue('mongo', { names: ['IP:127.0.0.1'], notAfter: inDays(2) });
+  const ca = loadTestCa(dir, { certFile: toPath('ca.pem'), keyFile: toPath('ca.key') });
+  const { certFile, keyFile } = ca.issue('mongo', {
+    names: ['IP:127.0.0.1'],
+    notAfter: formatDaysFromNow(2),
+  });
   const tls = { caFile: toPath('ca.pem'), certFile, keyFile };
   return { tls, otherCa: toPath('other.pem') };
 }
@@ -81,17 +90,17 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
   test('the roles are sufficient, and the merger cannot write or read tokens or history', async () => {
     let isAuthEnabled = false;
     await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8', auth: () => isAuthEnabled });
-    const database = nameDatabase();
+    const database = generateDatabaseName();
     await using client = new MongoClient(mongo.url);
     const db = client.db(database);
-    for (const role of [apiRole(database), mergerRole(database)]) await db.command(role);
+    for (const role of [buildApiRole(database), buildMergerRole(database)]) await db.command(role);
     for (const [user, role] of [
       ['api', 'colonnade_api'],
       ['merger', 'colonnade_merger'],
     ]) {
       await db.command({ createUser: user, pwd: `${user}-password`, roles: [{ role, db: database }] });
     }
-    const { privileges } = apiRole(database);
+    const { privileges } = buildApiRole(database);
     const earlierPrivileges = privileges.map((privilege) => ({
       ...privilege,
       actions: privilege.actions.filter((action) => action !== 'dbStats'),
@@ -152,8 +161,8 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
   test("0.4.0's role is enough for everything but the states of minions, until it is updated", async () => {
     let isAuthEnabled = false;
     await using mongo = await startReplicaSet({ members: 1, auth: () => isAuthEnabled });
-    const database = nameDatabase();
-    const { privileges } = apiRole(database);
+    const database = generateDatabaseName();
+    const { privileges } = buildApiRole(database);
     const olderPrivileges = privileges.filter(
       ({ resource }) => !/_(?:minion_states|reports)$/u.test(resource.collection),
     );
@@ -218,9 +227,9 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
   test('TLS requires a certificate from the given CA, and health reports its expiry and a filling disk', async (t) => {
     await using dir = await tempDir('certs');
     const { tls, otherCa } = await createCertificates(dir.path);
-    await using disk = skipWithoutMount() ? undefined : await smallDisk(1024);
+    await using disk = skipWithoutMount() ? undefined : await mountSmallDisk(1024);
     await using mongo = await startReplicaSet({ members: 1, tls, root: disk?.path });
-    const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 1000 };
+    const options = { url: mongo.url, database: generateDatabaseName(), selectTimeoutMs: 1000 };
     await useStore({ ...options, selectTimeoutMs: 30_000, tls: { caFile: tls.caFile } });
     assert.match(
       await captureRefusal(openMongoStore({ ...options, tls: { caFile: otherCa } })),
@@ -247,7 +256,10 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
 
   test('picks up a new CA and client certificate at runtime, and ignores an invalid file', async () => {
     await using dir = await tempDir('certs');
-    const [first, next] = [await makeAuthority(dir.path, 'first'), await makeAuthority(dir.path, 'next')];
+    const [first, next] = [
+      await createTestAuthority(dir.path, 'first'),
+      await createTestAuthority(dir.path, 'next'),
+    ];
     const server = await first.issue('server');
     const clients = path.join(dir.path, 'clients.pem');
     await writeFile(clients, Buffer.concat([await readFile(first.certFile), await readFile(next.certFile)]));
@@ -261,7 +273,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
       await writeFile(caFile, await readFile(authority.certFile));
     };
     await installCertificates(first);
-    const options = { url: mongo.url, database: nameDatabase(), selectTimeoutMs: 5000 };
+    const options = { url: mongo.url, database: generateDatabaseName(), selectTimeoutMs: 5000 };
     await using store = await openMongoStore({ ...options, tls: { caFile, certificateKeyFile } });
     const waitForPing = () => waitFor('an answer', () => store.ping().then(() => true), { limitMs: 20_000 });
     await waitForPing();

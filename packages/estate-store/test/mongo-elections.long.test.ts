@@ -3,7 +3,7 @@ import { afterEach, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openMongoReader, openMongoStore } from '@colonnade/estate-store';
-import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -52,7 +52,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   /** A busy machine can trigger an election at any moment, so retry anything that must succeed. */
   const start = async (electionTimeoutMs = ELECTION_TIMEOUT_MS) => {
     replicaSet = await startReplicaSet({ electionTimeoutMs });
-    options = { url: replicaSet.url, database: nameDatabase(), writeTimeoutMs: WRITE_TIMEOUT_MS };
+    options = { url: replicaSet.url, database: generateDatabaseName(), writeTimeoutMs: WRITE_TIMEOUT_MS };
     return await waitFor('the store', () => openMongoStore(options), WAIT);
   };
   afterEach(() => replicaSet[Symbol.asyncDispose]());

@@ -5,11 +5,17 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
-import { apiRole, copyStore, inspectMongo, openMongoStore, openSqliteStore } from '@colonnade/estate-store';
-import { programOf } from '@colonnade/service-kit/programs';
+import {
+  buildApiRole,
+  copyStore,
+  inspectMongo,
+  openMongoStore,
+  openSqliteStore,
+} from '@colonnade/estate-store';
+import { getProgramPath } from '@colonnade/service-kit/programs';
 import { type Db, MongoClient } from 'mongodb';
-import { makeAuthority } from '../../../test/support/certificates.ts';
-import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -45,9 +51,9 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
   });
   after(() => disposables.disposeAsync());
 
-  const buildLocation = (database = nameDatabase()) =>
+  const buildLocation = (database = generateDatabaseName()) =>
     ({ kind: 'mongodb', url: mongo.url, database, selectTimeoutMs: 30_000 }) as const;
-  const estateDatabase = nameDatabase();
+  const estateDatabase = generateDatabaseName();
 
   /** Makes the server answer these commands with Atlas's error code. */
   async function injectCommandFailure(...failCommands: string[]): Promise<AsyncDisposable> {
@@ -117,7 +123,7 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
       .command({ createUser: 'ada', pwd: 'right', roles: [{ role: 'read', db: estateDatabase }] });
     {
       await using _refusing = await injectCommandFailure('saslContinue');
-      assert.equal(await inspectMongo(location, apiRole(estateDatabase)), undefined);
+      assert.equal(await inspectMongo(location, buildApiRole(estateDatabase)), undefined);
       await assert.rejects(openMongoStore(location), {
         code: 'misconfigured',
         message: /password.*authSource/u,
@@ -144,7 +150,7 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
 
   test('store copy presents a client certificate, and errors name a missing or incomplete one', async () => {
     await using dir = await tempDir('certificates');
-    const ca = await makeAuthority(dir.path, 'ca');
+    const ca = await createTestAuthority(dir.path, 'ca');
     const clientCertificate = await ca.issue('client');
     const clientFile = path.join(dir.path, 'client.pem');
     await writeFile(clientFile, [
@@ -155,7 +161,7 @@ describe('a MongoDB that someone else runs', { skip: await skipWithoutMongod() }
     await using strict = await startReplicaSet({ members: 1, tls });
     const locationArgs = ['--from', `sqlite://${source.path}`, '--to', strict.url.replace('/?', '/estate?')];
     const files = ['--ca-file', ca.certFile, '--certificate-key-file', clientFile];
-    const args = [programOf('colonnade'), 'store', 'copy', ...locationArgs, ...files];
+    const args = [getProgramPath('colonnade'), 'store', 'copy', ...locationArgs, ...files];
     assert.match((await promisify(execFile)(process.execPath, args)).stdout, /masters +1 rows/u);
 
     const open = (overrides: object) =>

@@ -5,9 +5,13 @@ import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts'
 import { openConnection } from '../src/mongo/connection.ts';
 import { countKeyUse } from '../src/mongo/key-use.ts';
 import { createPillar } from './adapter-suite/harness.ts';
-import { sealed } from './adapter-suite/key-use.ts';
+import { fakeSealedValue } from './adapter-suite/key-use.ts';
 
-const secret = (pid: string, kid: string, wrap = 'w0') => ({ pid, value: sealed(kid, wrap), isSecret: true });
+const secret = (pid: string, kid: string, wrap = 'w0') => ({
+  pid,
+  value: fakeSealedValue(kid, wrap),
+  isSecret: true,
+});
 
 test('handles many secrets on MongoDB with few commands', { skip: await skipWithoutMongo() }, async (t) => {
   await using mongo = await mongoForTests();
@@ -39,7 +43,11 @@ test('handles many secrets on MongoDB with few commands', { skip: await skipWith
 
   await t.test('one transaction swaps them all, with one write for each table', async () => {
     commands.length = 0;
-    const swaps = pids.map((pid) => ({ pid, from: sealed('old', 'w0'), to: sealed('new', 'w9') }));
+    const swaps = pids.map((pid) => ({
+      pid,
+      from: fakeSealedValue('old', 'w0'),
+      to: fakeSealedValue('new', 'w9'),
+    }));
     assert.equal(await store.swapSealed(swaps), 20);
     const writes = commands.filter((name) => name === 'update' || name === 'commitTransaction');
     assert.deepEqual(writes, ['update', 'update', 'commitTransaction']);
@@ -49,7 +57,9 @@ test('handles many secrets on MongoDB with few commands', { skip: await skipWith
   await t.test('a swap also updates a version written earlier in the same transaction', async () => {
     const [, swapped] = await Promise.all([
       store.write({ ...header, mutations: [createPillar('late', secret('late', 'before'))] }),
-      store.swapSealed([{ pid: 'late', from: sealed('before', 'w0'), to: sealed('after', 'w9') }]),
+      store.swapSealed([
+        { pid: 'late', from: fakeSealedValue('before', 'w0'), to: fakeSealedValue('after', 'w9') },
+      ]),
     ]);
     assert.equal(swapped, 1);
     assert.deepEqual(Object.fromEntries(await store.countKeyUse()), { old: 4, new: 42, after: 2 });

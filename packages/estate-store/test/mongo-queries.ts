@@ -83,9 +83,9 @@ function mapOr(filter: Document, maskValues: (value: unknown) => unknown): unkno
 }
 
 /** Returns the names of the plan's stages that read data. */
-export function leavesOf(plan: Document): string[] {
+export function listLeafStages(plan: Document): string[] {
   const inner = [plan.inputStage, plan.queryPlan, plan.shards, ...(plan.inputStages ?? [])]
     .filter(Boolean)
     .flat();
-  return inner.length === 0 ? [String(plan.stage)] : inner.flatMap(leavesOf);
+  return inner.length === 0 ? [String(plan.stage)] : inner.flatMap(listLeafStages);
 }

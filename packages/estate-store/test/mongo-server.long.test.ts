@@ -7,7 +7,7 @@ import {
   openMongoReader,
   openMongoStore,
 } from '@colonnade/estate-store';
-import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 
@@ -36,7 +36,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
 
   beforeEach(async () => {
     mongo = await startReplicaSet({ members: 1 });
-    options = { url: mongo.url, database: nameDatabase() };
+    options = { url: mongo.url, database: generateDatabaseName() };
   });
   afterEach(() => mongo[Symbol.asyncDispose]());
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openMongoStore } from '@colonnade/estate-store';
 import { MongoClient } from 'mongodb';
-import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { generateDatabaseName, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { startReplicaSet } from '../../../test/support/replica-set.ts';
 import * as h from './adapter-suite/harness.ts';
 
@@ -16,7 +16,11 @@ test("a page of pillars can exceed MongoDB's limit for sorting in memory", { ski
   const limits = { allowDiskUseByDefault: false, internalQueryMaxBlockingSortMemoryUsageBytes: 200_000 };
   await client.db('admin').command({ setParameter: 1, ...limits });
   const timeouts = { selectTimeoutMs: TIMEOUT_MS, writeTimeoutMs: TIMEOUT_MS };
-  await using store = await openMongoStore({ url: replicaSet.url, database: nameDatabase(), ...timeouts });
+  await using store = await openMongoStore({
+    url: replicaSet.url,
+    database: generateDatabaseName(),
+    ...timeouts,
+  });
   const pids = [...'abcdefgh'];
   await store.write(h.batch(pids.map((pid) => h.createPillar(pid, { value: 'x'.repeat(50_000) }))));
   const page = { after: undefined, limit: 10 };

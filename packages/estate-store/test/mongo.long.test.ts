@@ -4,12 +4,12 @@ import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { minionTarget } from '@colonnade/contracts';
-import { apiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
+import { buildApiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { type Document, Long, MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
 import * as h from './adapter-suite/harness.ts';
-import { leavesOf, recordQueries } from './mongo-queries.ts';
+import { listLeafStages, recordQueries } from './mongo-queries.ts';
 
 const WRITER = fileURLToPath(new URL('./suite-writer-mongo.ts', import.meta.url));
 const skip = await skipWithoutMongo();
@@ -125,15 +125,15 @@ test('while nobody writes, a reader gets rows without a transaction', {
   });
   const captureReads = async (since: Clock | undefined) => {
     commands.length = 0;
-    await h.look(reader, { since, scopes: ['base'] });
+    await h.takeSnapshot(reader, { since, scopes: ['base'] });
     return commands.map(({ find, readConcern }) => [
       find,
       readConcern?.level,
       'afterClusterTime' in (readConcern ?? {}),
     ]);
   };
-  const { clock } = await h.look(reader, { scopes: ['base'] });
-  await h.look(reader, { since: clock });
+  const { clock } = await h.takeSnapshot(reader, { scopes: ['base'] });
+  await h.takeSnapshot(reader, { since: clock });
   const newestClock = ['colonnade_meta', 'linearizable', false];
   const inSession = ['colonnade_meta', 'pillars'].map((table) => [table, 'majority', true]);
   assert.deepEqual((await captureReads(clock)).sort(), [newestClock, ...inSession]);
@@ -153,7 +153,7 @@ test('none of the queries above scans a whole collection', { skip }, async () =>
   assert.ok(recordedQueries.length > 40, `only ${recordedQueries.length} queries were seen`);
   for (const { database, label, find } of recordedQueries) {
     const plan = await client.db(database).command({ explain: find, verbosity: 'queryPlanner' });
-    const leaves = leavesOf(plan.queryPlanner.winningPlan);
+    const leaves = listLeafStages(plan.queryPlanner.winningPlan);
     assert.ok(leaves.length > 0, label);
     // EOF is the plan for an empty list, which reads nothing.
     for (const stage of leaves)
@@ -164,7 +164,7 @@ test('none of the queries above scans a whole collection', { skip }, async () =>
 test('apiRole grants exactly the privileges that the tests above used', {
   skip,
 }, () => {
-  const granted = apiRole('x').privileges.flatMap(({ resource, actions }) =>
+  const granted = buildApiRole('x').privileges.flatMap(({ resource, actions }) =>
     actions
       .filter((action) => ['find', 'insert', 'update', 'remove'].includes(action))
       .map((action) => `${resource.collection} ${action}`),

@@ -10,7 +10,7 @@ test('the statements that read a scope, a minion and a pillar are compiled once,
   await using dir = await tempDir('statements');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
   const read = async (name: string) => {
-    await h.look(store, { scopes: [name], minions: [{ master: name, id: name }] });
+    await h.takeSnapshot(store, { scopes: [name], minions: [{ master: name, id: name }] });
     await store.findPillar('root', 'root', name, name);
     await store.pickPillars({ pillarenv: [name], hasOutline: true, tick: { above: 1 } });
     await store.listOutlines({ after: name, limit: 10 });

@@ -1,31 +1,31 @@
-export { ISSUER_TIMEOUT_MS, quoteIssuer } from './issuer-fetch.ts';
-export { OIDC_ALGORITHMS, refuseToken, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
-export { findIssuerFault, type IssuerFaults, issuersOf, withIssuerVitals } from './issuer-watch.ts';
-export { proveKey, publicKeyOf, ruleOfKey } from './key-proof.ts';
+export { ISSUER_TIMEOUT_MS, sanitizeIssuerText } from './issuer-fetch.ts';
+export { OIDC_ALGORITHMS, type TokenWording, tokenRejectedError, verifyIssuerToken } from './issuer-token.ts';
+export { findIssuerProblem, type IssuerProblems, listIssuers, withIssuerVitals } from './issuer-watch.ts';
+export { buildKeySignInRule, createKeyProof, derivePublicKey } from './key-proof.ts';
 export { createKeySet, type KeySet, type KeySetOptions, type VerifyKey } from './key-set.ts';
-export { createIssuerKeys, readDiscovery } from './oidc-discovery.ts';
-export { type HeldRoles, readGroupRoles, rolesOfClaims } from './oidc-roles.ts';
-export { userNameIn, userNameOf } from './oidc-user.ts';
+export { createIssuerKeys, fetchOidcDiscovery } from './oidc-discovery.ts';
+export { type GrantedRoles, mapClaimsToRoles, readGroupRoles } from './oidc-roles.ts';
+export { requireUserName, toUserName } from './oidc-user.ts';
 export { checkPlatformTrust, createPlatformVerifier } from './platform.ts';
 export {
   CI_PREFIX,
+  createNotConfiguredError,
   createSignInCheck,
   isBootstrapRetired,
-  notSetUp,
+  type LoggedClaims,
   ROOT_KEY_SUB,
   readSignInSettings,
-  type SeenClaims,
   type SignInCheck,
   type SignInProof,
 } from './sign-in.ts';
-export { explainRefusal, isCompactToken } from './signed-token.ts';
+export { isCompactToken, toTokenError } from './signed-token.ts';
 export { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';
 export {
   API_TOKEN_PREFIX,
   checkNewToken,
-  longestTokenLifeS,
-  readerRights,
-  revealScopes,
+  getMaxTokenLifetimeS,
+  getReaderRights,
+  getRevealScopes,
 } from './token-rules.ts';
 export {
   createMasterVerifier,

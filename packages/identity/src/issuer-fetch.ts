@@ -15,7 +15,7 @@ const UNTRUSTED_CA_CODES = [
 ];
 
 /** Makes an issuer's text safe for a message: one line of printable ASCII, which is all that OAuth allows. */
-export function quoteIssuer(text: string): string {
+export function sanitizeIssuerText(text: string): string {
   return clipText(
     text
       .replaceAll(/\s+/gu, ' ')
@@ -36,7 +36,7 @@ export async function fetchJson<T>(
   description: string,
   headers: Record<string, string> = {},
 ): Promise<T> {
-  const displayUrl = quoteIssuer(url);
+  const displayUrl = sanitizeIssuerText(url);
   const init = { headers: { accept: 'application/json', ...headers } };
   const response = await fetchBounded(url, init).catch((cause: unknown) => {
     throw new Error(`cannot fetch ${displayUrl} (${describeFailure(cause)})`, { cause });

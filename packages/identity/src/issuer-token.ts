@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
-import { type IssuerKeys, unavailable } from './oidc-discovery.ts';
+import { type IssuerKeys, issuerUnavailableError } from './oidc-discovery.ts';
 import { isCompactToken } from './signed-token.ts';
 
 /** Only asymmetric algorithms: an unsigned token, or one signed with a shared secret, doesn't prove who issued it. */
@@ -24,7 +24,7 @@ export type TokenWording = {
 
 /**
  * Verifies the signature, expiry and given claims of a third-party token.
- * @throws ColonnadeError `unauthorized`, or `unavailable` if the issuer's keys cannot be fetched
+ * @throws ColonnadeError `unauthorized`, or `issuerUnavailableError` if the issuer's keys cannot be fetched
  */
 export async function verifyIssuerToken(
   token: string,
@@ -33,11 +33,11 @@ export async function verifyIssuerToken(
   wording: TokenWording,
 ): Promise<JWTPayload> {
   if (token.length > LIMITS.oidcTokenChars)
-    throw refuseToken(
+    throw tokenRejectedError(
       wording,
       `it has more than ${LIMITS.oidcTokenChars} characters. ${wording.fewerGroups}`,
     );
-  if (!isCompactToken(token)) throw refuseToken(wording, 'not well formed');
+  if (!isCompactToken(token)) throw tokenRejectedError(wording, 'not well formed');
   const getKey = await keys.get();
   try {
     const { payload } = await jwtVerify(token, getKey, {
@@ -49,11 +49,11 @@ export async function verifyIssuerToken(
     return payload;
   } catch (error) {
     const reason = describeTokenProblem(error, wording);
-    throw reason === undefined ? unavailable(error) : refuseToken(wording, reason);
+    throw reason === undefined ? issuerUnavailableError(error) : tokenRejectedError(wording, reason);
   }
 }
 
-export function refuseToken({ subject }: TokenWording, reason: string): ColonnadeError {
+export function tokenRejectedError({ subject }: TokenWording, reason: string): ColonnadeError {
   return new ColonnadeError('unauthorized', `${subject} was rejected: ${reason}`);
 }
 

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { zSignInBlock } from '@colonnade/contracts';
-import { findIssuerFault, issuersOf } from './issuer-watch.ts';
+import { findIssuerProblem, listIssuers } from './issuer-watch.ts';
 
 test('lists each issuer once, except for those whose keys are in the settings', () => {
   const rule = { claims: { sub: 'job' }, roles: [] };
@@ -18,7 +18,7 @@ test('lists each issuer once, except for those whose keys are in the settings', 
       { ...rule, name: 'offline', issuer: 'https://kube.example', jwks: { keys: [{ kty: 'RSA' }] } },
     ],
   });
-  assert.deepEqual(issuersOf(settings), ['https://id.example', 'https://ci.example']);
+  assert.deepEqual(listIssuers(settings), ['https://id.example', 'https://ci.example']);
 });
 
 test('says what is wrong with an issuer', async () => {
@@ -38,10 +38,10 @@ test('says what is wrong with an issuer', async () => {
   ];
   for (const [servedPages, expectedMessage] of cases) {
     pages = servedPages;
-    assert.match(String(await findIssuerFault(issuer)), expectedMessage);
+    assert.match(String(await findIssuerProblem(issuer)), expectedMessage);
   }
   pages = { [DISCOVERY]: document, '/keys': { keys: [{ kty: 'RSA' }] } };
-  assert.equal(await findIssuerFault(issuer), undefined);
+  assert.equal(await findIssuerProblem(issuer), undefined);
 });
 
 test('reaches an issuer through HTTPS_PROXY if NODE_USE_ENV_PROXY is set', async () => {

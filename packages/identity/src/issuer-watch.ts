@@ -1,14 +1,14 @@
 // Checks that this process can use the sign-in issuers, for `health`, `doctor` and `deploy apply`.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { OwnVitals, SignInSettings } from '@colonnade/contracts';
+import type { ServiceVitals, SignInSettings } from '@colonnade/contracts';
 import { z } from 'zod';
 import { fetchJson } from './issuer-fetch.ts';
-import { readDiscovery, reasonOf } from './oidc-discovery.ts';
+import { fetchOidcDiscovery, getErrorMessage } from './oidc-discovery.ts';
 
 type Issuers = Pick<SignInSettings, 'people' | 'ci'>;
 
 /** The result of the last check of each issuer: its fault, or undefined if it works. */
-export type IssuerFaults = Map<string, string | undefined>;
+export type IssuerProblems = Map<string, string | undefined>;
 
 const RESULT_TTL_MS = 5000;
 /** Vitals are collected for only one second, so a slower issuer's result goes into the next reading. */
@@ -17,18 +17,18 @@ const CHECK_WAIT_MS = 300;
 const zKeySet = z.object({ keys: z.array(z.unknown()).min(1) });
 
 /** Lists the issuers that a service has to reach. A CI rule with its own `jwks` needs none. */
-export function issuersOf({ people, ci = [] }: Partial<Issuers> = {}): string[] {
+export function listIssuers({ people, ci = [] }: Partial<Issuers> = {}): string[] {
   const remoteRules = [...(people ? [people] : []), ...ci.filter(({ jwks }) => jwks === undefined)];
   return [...new Set(remoteRules.map(({ issuer }) => issuer))];
 }
 
 /** @returns why the issuer's configuration or keys are unusable, or undefined if they are fine */
-export async function findIssuerFault(issuer: string): Promise<string | undefined> {
+export async function findIssuerProblem(issuer: string): Promise<string | undefined> {
   try {
-    await fetchJson((await readDiscovery(issuer)).jwks_uri, zKeySet, 'any signing keys');
+    await fetchJson((await fetchOidcDiscovery(issuer)).jwks_uri, zKeySet, 'any signing keys');
     return undefined;
   } catch (error) {
-    return reasonOf(error);
+    return getErrorMessage(error);
   }
 }
 
@@ -38,14 +38,14 @@ export async function findIssuerFault(issuer: string): Promise<string | undefine
  */
 export function withIssuerVitals(
   settings: Issuers | undefined,
-  readBaseVitals: () => Promise<OwnVitals>,
-  problems: IssuerFaults = new Map(),
-): () => Promise<OwnVitals> {
-  const issuers = issuersOf(settings);
+  readBaseVitals: () => Promise<ServiceVitals>,
+  problems: IssuerProblems = new Map(),
+): () => Promise<ServiceVitals> {
+  const issuers = listIssuers(settings);
   if (issuers.length === 0) return readBaseVitals;
   const check = () => ({
     atMs: performance.now(),
-    done: Promise.all(issuers.map(async (issuer) => problems.set(issuer, await findIssuerFault(issuer)))),
+    done: Promise.all(issuers.map(async (issuer) => problems.set(issuer, await findIssuerProblem(issuer)))),
   });
   let lastCheck = check();
   return async () => {

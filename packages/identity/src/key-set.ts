@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { createPublicKey } from 'node:crypto';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   JWKS_MAX_AGE_MS,
   JWKS_TRUST_MS,
@@ -42,7 +42,7 @@ export type KeySet = {
 };
 
 export type KeySetOptions = {
-  fetchKeys: (call: Call) => Promise<Jwks>;
+  fetchKeys: (call: CallContext) => Promise<Jwks>;
   /** The minimum time between fetches that are triggered by an unknown kid or follow a failure. */
   cooldownMs?: number;
   /**

@@ -1,7 +1,7 @@
 import { ColonnadeError, isSafeUrl } from '@colonnade/contracts';
 import { createRemoteJWKSet, customFetch, type JWTVerifyGetKey } from 'jose';
 import { z } from 'zod';
-import { fetchBounded, fetchJson, ISSUER_TIMEOUT_MS, quoteIssuer } from './issuer-fetch.ts';
+import { fetchBounded, fetchJson, ISSUER_TIMEOUT_MS, sanitizeIssuerText } from './issuer-fetch.ts';
 
 /** The delay before retrying an issuer that did not respond. */
 const RETRY_MS = 5000;
@@ -42,14 +42,14 @@ export function createIssuerKeys(
 
   const discover = async () => {
     try {
-      const document = await readDiscovery(issuer);
+      const document = await fetchOidcDiscovery(issuer);
       // If the URL hasn't changed, keep the cached keys and the cooldown.
       const keys =
         cached?.document.jwks_uri === document.jwks_uri ? cached.keys : createRemoteKeys(document.jwks_uri);
       cached = { keys, document, untilMs: nowMs() + DISCOVERY_TTL_MS };
       return keys;
     } catch (cause) {
-      const error = unavailable(cause);
+      const error = issuerUnavailableError(cause);
       lastFailure = { error, untilMs: nowMs() + RETRY_MS };
       // Keep using the previous result, which is old but not wrong.
       if (cached !== undefined) return cached.keys;
@@ -76,12 +76,12 @@ export function createIssuerKeys(
   };
 }
 
-export function reasonOf(error: unknown): string {
+export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-export function unavailable(cause: unknown): ColonnadeError {
-  const message = `cannot fetch the signing keys from the token's issuer: ${reasonOf(cause)}`;
+export function issuerUnavailableError(cause: unknown): ColonnadeError {
+  const message = `cannot fetch the signing keys from the token's issuer: ${getErrorMessage(cause)}`;
   return new ColonnadeError('unavailable', message, { cause });
 }
 
@@ -89,12 +89,12 @@ export function unavailable(cause: unknown): ColonnadeError {
  * Reads an issuer's OpenID configuration.
  * @throws Error that says what is wrong with it
  */
-export async function readDiscovery(issuer: string): Promise<Discovery> {
+export async function fetchOidcDiscovery(issuer: string): Promise<Discovery> {
   const url = `${issuer.replace(/\/$/u, '')}/.well-known/openid-configuration`;
   const document = await fetchJson(url, zDiscovery, 'an OpenID configuration');
   if (document.issuer !== issuer)
     throw new Error(
-      `the issuer is configured as "${issuer}" but calls itself "${quoteIssuer(document.issuer)}", and the two must match exactly`,
+      `the issuer is configured as "${issuer}" but calls itself "${sanitizeIssuerText(document.issuer)}", and the two must match exactly`,
     );
   if (!isSafeUrl(document.jwks_uri))
     throw new Error("the issuer's jwks_uri is neither https nor on localhost");

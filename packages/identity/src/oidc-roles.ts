@@ -5,14 +5,14 @@ import {
   type GroupRole,
   isForWholeEstate,
   type Role,
-  type RoleLine,
+  type RoleAssignment,
   type ScopedRole,
   zGroupRoles,
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
-import { refuseToken, type TokenWording } from './issuer-token.ts';
+import { type TokenWording, tokenRejectedError } from './issuer-token.ts';
 
-export type HeldRoles = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
+export type GrantedRoles = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
 
 /**
  * Reads OIDC_ROLES_FILE.
@@ -31,28 +31,28 @@ export function readGroupRoles(path: string): readonly GroupRole[] {
  * Maps a token's groups to roles. A string counts as one group, and groups that aren't listed grant nothing.
  * @throws ColonnadeError `unauthorized` if the issuer omitted the groups
  */
-export function rolesOfClaims(
+export function mapClaimsToRoles(
   groupRoles: readonly GroupRole[],
   claims: JWTPayload,
   groupsClaim: string,
   wording: TokenWording,
-): HeldRoles {
+): GrantedRoles {
   if (hasTooManyGroups(claims, groupsClaim)) {
     const reason = `the user has too many groups, so the issuer left out "${groupsClaim}"`;
-    throw refuseToken(wording, `${reason}. ${wording.fewerGroups}`);
+    throw tokenRejectedError(wording, `${reason}. ${wording.fewerGroups}`);
   }
-  const groups = groupsIn(claims, groupsClaim);
-  return rolesOfLines(
+  const groups = getGroups(claims, groupsClaim);
+  return splitRolesByScope(
     groupRoles.filter(({ group }) => groups.includes(group)).map(({ group: _, ...assignment }) => assignment),
   );
 }
 
-export function groupsIn(claims: JWTPayload, groupsClaim: string): string[] {
+export function getGroups(claims: JWTPayload, groupsClaim: string): string[] {
   return [findClaim(claims, groupsClaim)].flat().filter((group) => typeof group === 'string');
 }
 
 /** Whether the claims contain the groups, or say why they don't. */
-export function mentionsGroups(claims: JWTPayload, groupsClaim: string): boolean {
+export function hasGroupsClaim(claims: JWTPayload, groupsClaim: string): boolean {
   return findClaim(claims, groupsClaim) !== undefined || hasTooManyGroups(claims, groupsClaim);
 }
 
@@ -61,7 +61,7 @@ function hasTooManyGroups(claims: JWTPayload, groupsClaim: string): boolean {
 }
 
 /** Separates estate-wide roles from scoped ones. */
-export function rolesOfLines(assignments: readonly RoleLine[]): HeldRoles {
+export function splitRolesByScope(assignments: readonly RoleAssignment[]): GrantedRoles {
   return {
     roles: [...new Set(assignments.filter(isForWholeEstate).map(({ role }) => role))],
     scopedRoles: assignments.filter((assignment) => !isForWholeEstate(assignment)) as ScopedRole[],

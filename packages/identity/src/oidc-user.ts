@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { LIMITS, zUserSub } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
-import { refuseToken, type TokenWording } from './issuer-token.ts';
+import { type TokenWording, tokenRejectedError } from './issuer-token.ts';
 
 const ESCAPED_SUFFIX = /~sub-[0-9a-f]{32}$/u;
 
@@ -10,7 +10,7 @@ const ESCAPED_SUFFIX = /~sub-[0-9a-f]{32}$/u;
  * readable prefix plus a hash of the whole subject, because names appear in pillarenvs, where `:`, `;` and `,` are
  * separators.
  */
-export function userNameOf(subject: string): string {
+export function toUserName(subject: string): string {
   if (zUserSub.safeParse(subject).success) return subject;
   const suffix = `~sub-${createHash('sha256').update(subject, 'utf16le').digest('hex').slice(0, 32)}`;
   return subject.replaceAll(/[^\w.@|+-]/gu, '_').slice(0, LIMITS.idBytes - suffix.length) + suffix;
@@ -20,14 +20,14 @@ export function userNameOf(subject: string): string {
  * Reads the user name from the given claim.
  * @throws ColonnadeError `unauthorized`
  */
-export function userNameIn(claims: JWTPayload, claim: string, wording: TokenWording): string {
+export function requireUserName(claims: JWTPayload, claim: string, wording: TokenWording): string {
   const subject = claims[claim];
   if (typeof subject !== 'string' || subject === '' || looksLikeEscapedName(subject))
-    throw refuseToken(wording, `its claim "${claim}" is missing, or is not a valid user id`);
-  return userNameOf(subject);
+    throw tokenRejectedError(wording, `its claim "${claim}" is missing, or is not a valid user id`);
+  return toUserName(subject);
 }
 
-/** Whether a subject could collide with the escaped name that `userNameOf` generates for a different subject. */
+/** Whether a subject could collide with the escaped name that `toUserName` generates for a different subject. */
 function looksLikeEscapedName(subject: string): boolean {
-  return ESCAPED_SUFFIX.test(subject) && userNameOf(subject) === subject;
+  return ESCAPED_SUFFIX.test(subject) && toUserName(subject) === subject;
 }

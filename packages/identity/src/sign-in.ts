@@ -14,16 +14,22 @@ import {
   zSignInSettings,
 } from '@colonnade/contracts';
 import { createLocalJWKSet, type JWTPayload } from 'jose';
-import { refuseToken, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
-import { ageLimitOf, ruleOfKey } from './key-proof.ts';
+import { type TokenWording, tokenRejectedError, verifyIssuerToken } from './issuer-token.ts';
+import { buildKeySignInRule, getTokenAgeLimit } from './key-proof.ts';
 import { createIssuerKeys, type DiscoveredIssuer, type IssuerKeys } from './oidc-discovery.ts';
-import { groupsIn, type HeldRoles, mentionsGroups, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
-import { userNameIn } from './oidc-user.ts';
+import {
+  type GrantedRoles,
+  getGroups,
+  hasGroupsClaim,
+  mapClaimsToRoles,
+  splitRolesByScope,
+} from './oidc-roles.ts';
+import { requireUserName } from './oidc-user.ts';
 import { API_TOKEN_PREFIX } from './token-rules.ts';
 import { fetchUserInfo } from './user-info.ts';
 
 /** A signed-in person or job, with its roles and expiry time. */
-export type SignedIn = HeldRoles & {
+export type SignedIn = GrantedRoles & {
   sub: string;
   identity: SignInIdentity;
   expiresAtMs: number;
@@ -40,7 +46,7 @@ export type SignedIn = HeldRoles & {
 export type SignInProof = { token: string; accessToken?: string | undefined };
 
 /** The verified claims that a check has read so far, shortened for the log. */
-export type SeenClaims = { subject?: string; groups?: string[]; groupCount?: number };
+export type LoggedClaims = { subject?: string; groups?: string[]; groupCount?: number };
 
 /**
  * @param rule the name of a CI rule; null for a person's ID token
@@ -52,7 +58,7 @@ export type SignInCheck = (
   proof: SignInProof,
   rule: string | null,
   nowMs: number,
-  loggedClaims?: SeenClaims,
+  loggedClaims?: LoggedClaims,
 ) => Promise<SignedIn>;
 
 /** A CI job's user name is this prefix followed by the name of its rule. */
@@ -117,7 +123,7 @@ export function isBootstrapRetired(
 }
 
 /** Builds the error for a sign-in method that isn't configured. */
-export function notSetUp(method: string): ColonnadeError {
+export function createNotConfiguredError(method: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
     `${method} is not set up: add it to sign_in (SIGN_IN_FILE), or use an API token`,
@@ -139,12 +145,12 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
   return async (proof, name, nowMs, loggedClaims = {}) => {
     const { token } = proof;
     if (name === null) {
-      if (settings?.people === undefined) throw notSetUp('sign-in for people');
+      if (settings?.people === undefined) throw createNotConfiguredError('sign-in for people');
       return await checkPerson(settings.people, discover(settings.people.issuer), proof, nowMs, loggedClaims);
     }
     if (name === ROOT_KEY_RULE) {
-      if (settings?.root_public_key === undefined) throw notSetUp('root_public_key');
-      const rootKeyRule = ruleOfKey(name, settings.root_public_key, 'admin', ROOT_KEY_LIFETIME_S);
+      if (settings?.root_public_key === undefined) throw createNotConfiguredError('root_public_key');
+      const rootKeyRule = buildKeySignInRule(name, settings.root_public_key, 'admin', ROOT_KEY_LIFETIME_S);
       const signedIn = await checkJob(
         { ...rootKeyRule, audience: settings.url },
         getRuleKeys(rootKeyRule),
@@ -156,7 +162,8 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
       return { ...signedIn, tokenId: deriveTokenId(token) };
     }
     const rule = settings?.ci.find((candidate) => candidate.name === name);
-    if (settings === undefined || rule === undefined) throw notSetUp('a CI rule with this name');
+    if (settings === undefined || rule === undefined)
+      throw createNotConfiguredError('a CI rule with this name');
     return await checkJob({ ...rule, audience: settings.url }, getRuleKeys(rule), token, nowMs, loggedClaims);
   };
 }
@@ -166,7 +173,7 @@ async function checkPerson(
   discovered: DiscoveredIssuer,
   { token: idToken, accessToken }: SignInProof,
   nowMs: number,
-  loggedClaims: SeenClaims,
+  loggedClaims: LoggedClaims,
 ): Promise<SignedIn> {
   const { issuer, client_id: audience, name_claim: nameClaim, groups_claim: groupsClaim } = people;
   const options = {
@@ -179,13 +186,13 @@ async function checkPerson(
   const claims = await verifyIssuerToken(idToken, discovered, options, PERSON_WORDING);
   loggedClaims.subject = shorten(String(claims.sub));
   if ([claims.aud].flat().length > 1 && claims.azp !== audience)
-    throw refuseToken(
+    throw tokenRejectedError(
       PERSON_WORDING,
       'it was also issued for other audiences, and its "azp" is not this client',
     );
   const identity = { kind: 'person', issuer, subject: requireSubject(claims, PERSON_WORDING) } as const;
 
-  const [hasName, hasGroups] = [hasNameClaims(claims, nameClaim), mentionsGroups(claims, groupsClaim)];
+  const [hasName, hasGroups] = [hasNameClaims(claims, nameClaim), hasGroupsClaim(claims, groupsClaim)];
   const url = discovered.userInfoUrl();
   const usedUserInfo = !(hasName && hasGroups) && url !== undefined && accessToken !== undefined;
   const missingClaim = hasName ? groupsClaim : nameClaim in claims ? 'email_verified' : nameClaim;
@@ -202,18 +209,18 @@ async function checkPerson(
 function requirePersonRoles(
   claims: JWTPayload,
   { roles, groups_claim: claim }: PeopleSettings,
-  loggedClaims: SeenClaims,
-): HeldRoles {
-  const groups = groupsIn(claims, claim);
+  loggedClaims: LoggedClaims,
+): GrantedRoles {
+  const groups = getGroups(claims, claim);
   loggedClaims.groups = groups.slice(0, MAX_QUOTED_GROUPS).map(shorten);
   loggedClaims.groupCount = groups.length;
-  const heldRoles = rolesOfClaims(roles, claims, claim, PERSON_WORDING);
+  const heldRoles = mapClaimsToRoles(roles, claims, claim, PERSON_WORDING);
   if (heldRoles.roles.length + heldRoles.scopedRoles.length > 0) return heldRoles;
   const omittedCount = groups.length - loggedClaims.groups.length;
   const groupList = `${JSON.stringify(loggedClaims.groups)}${omittedCount > 0 ? ` and ${omittedCount} more` : ''}`;
   throw new ColonnadeError(
     'forbidden',
-    mentionsGroups(claims, claim)
+    hasGroupsClaim(claims, claim)
       ? `no group in the claim "${claim}" has a role: ask to join a group that is listed in sign_in. The issuer sent ${groupList}`
       : `the issuer sent no claim "${claim}": either you are in no group, or "scopes" or "groups_claim" in sign_in is wrong`,
   );
@@ -238,15 +245,15 @@ function requirePersonName(claims: JWTPayload, nameClaim: string): string {
       'unauthorized',
       `the issuer sent no claim "${nameClaim}": check "scopes" and "name_claim" in sign_in`,
     );
-  const name = userNameIn(claims, nameClaim, PERSON_WORDING);
+  const name = requireUserName(claims, nameClaim, PERSON_WORDING);
   // Some issuers, such as Cognito, send the flag as a string.
   if (nameClaim === 'email' && String(claims.email_verified) !== 'true')
-    throw refuseToken(
+    throw tokenRejectedError(
       PERSON_WORDING,
       'the issuer has not verified the email address. Verify your address with the issuer, or ask an admin to change "name_claim" in sign_in',
     );
   if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_PREFIX) || name.startsWith(CI_PREFIX))
-    throw refuseToken(
+    throw tokenRejectedError(
       PERSON_WORDING,
       `its claim "${nameClaim}" contains a name that is reserved for tokens and jobs`,
     );
@@ -258,7 +265,7 @@ async function checkJob(
   keys: IssuerKeys,
   token: string,
   nowMs: number,
-  loggedClaims: SeenClaims,
+  loggedClaims: LoggedClaims,
   wording = JOB_WORDING,
 ): Promise<SignedIn> {
   const { issuer, audience } = rule;
@@ -267,7 +274,7 @@ async function checkJob(
     audience,
     requiredClaims: [],
     currentDate: new Date(nowMs),
-    ...ageLimitOf(issuer),
+    ...getTokenAgeLimit(issuer),
   };
   const claims = await verifyIssuerToken(token, keys, options, wording);
   loggedClaims.subject = shorten(String(claims.sub));
@@ -275,13 +282,13 @@ async function checkJob(
     const isScalar = ['string', 'number', 'boolean'].includes(typeof claims[name]);
     if (isScalar && String(claims[name]) === expected) continue;
     const actual = shorten(JSON.stringify(claims[name]) ?? 'missing');
-    throw refuseToken(
+    throw tokenRejectedError(
       wording,
       `its claim "${name}" is ${actual}, which does not match the rule "${rule.name}"`,
     );
   }
   return {
-    ...rolesOfLines(rule.roles),
+    ...splitRolesByScope(rule.roles),
     sub: `${CI_PREFIX}${rule.name}`,
     identity: { kind: 'ci', issuer, subject: requireSubject(claims, wording) },
     tokenId: undefined,
@@ -291,5 +298,5 @@ async function checkJob(
 
 function requireSubject({ sub }: JWTPayload, wording: TokenWording): string {
   if (typeof sub === 'string' && sub !== '' && sub.isWellFormed()) return sub;
-  throw refuseToken(wording, 'wrong or missing "sub"');
+  throw tokenRejectedError(wording, 'wrong or missing "sub"');
 }

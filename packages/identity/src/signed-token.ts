@@ -21,7 +21,7 @@ export function isCompactToken(text: string): boolean {
  * @param subject what to call the token, such as `the grant`
  * @param invalidReason the wording for a malformed or badly signed token, such as `is not a grant`
  */
-export function explainRefusal(error: unknown, subject: string, invalidReason: string): ColonnadeError {
+export function toTokenError(error: unknown, subject: string, invalidReason: string): ColonnadeError {
   const refuse = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
   if (error instanceof ColonnadeError) return error;
   if (error instanceof errors.JWTExpired) return refuse('has expired');
@@ -32,7 +32,7 @@ export function explainRefusal(error: unknown, subject: string, invalidReason: s
 }
 
 type TokenRules<K extends VerifyKey, T> = {
-  /** See `explainRefusal` for `subject` and `not`. */
+  /** See `toTokenError` for `subject` and `not`. */
   subject: string;
   not: string;
   find(kid: string | undefined): Promise<K | undefined>;
@@ -46,7 +46,7 @@ type TokenRules<K extends VerifyKey, T> = {
 };
 
 /** A token's content, and the key that was looked up for this check. */
-export type Checked<K extends VerifyKey, T> = { content: T; key: K };
+export type VerifiedToken<K extends VerifyKey, T> = { content: T; key: K };
 
 /** The maximum number of tokens whose signature check is cached. */
 const MAX_CACHED_TOKENS = 1000;
@@ -59,9 +59,9 @@ const MAX_CACHED_TOKENS = 1000;
  */
 export function createTokenCheck<K extends VerifyKey, T extends { kid: string; expiresAtMs: number }>(
   rules: TokenRules<K, T>,
-): (token: string) => Promise<Checked<K, T>> {
+): (token: string) => Promise<VerifiedToken<K, T>> {
   // Keyed by digest, so that a memory dump doesn't yield a list of tokens.
-  const cache = new Map<string, Checked<K, T>>();
+  const cache = new Map<string, VerifiedToken<K, T>>();
   return async (token) => {
     const digest = hash('sha256', token, 'base64');
     const cached = cache.get(digest);
@@ -81,7 +81,7 @@ export function createTokenCheck<K extends VerifyKey, T extends { kid: string; e
 async function checkSignature<K extends VerifyKey, T>(
   { subject, not, find, options, read, nowMs }: TokenRules<K, T>,
   token: string,
-): Promise<Checked<K, T>> {
+): Promise<VerifiedToken<K, T>> {
   const refuse = (reason: string) => new ColonnadeError('unauthorized', `${subject} ${reason}`);
   if (!isCompactToken(token)) throw refuse(not);
   let usedKey: { kid: string; key: K } | undefined;
@@ -101,6 +101,6 @@ async function checkSignature<K extends VerifyKey, T>(
     const { kid, key }: { kid: string; key: K } = usedKey;
     return { content: read(payload, kid), key };
   } catch (error) {
-    throw explainRefusal(error, subject, not);
+    throw toTokenError(error, subject, not);
   }
 }

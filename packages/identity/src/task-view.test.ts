@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encode, TASK_BEAT_SUBJECT, taskStateSubject, zTaskBeat, zTaskEntry } from '@colonnade/contracts';
+import {
+  encode,
+  TASK_HEARTBEAT_SUBJECT,
+  taskStateSubject,
+  zTaskEntry,
+  zTaskHeartbeat,
+} from '@colonnade/contracts';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createTaskView, type TaskView, type TaskViewOptions } from './task-view.ts';
@@ -17,7 +23,7 @@ function createFakeBucket() {
   };
   return {
     bucket,
-    beat: () => put(TASK_BEAT_SUBJECT, encode(zTaskBeat, { v: 1, count: bucket.seq })),
+    beat: () => put(TASK_HEARTBEAT_SUBJECT, encode(zTaskHeartbeat, { v: 1, count: bucket.seq })),
     say: (task: string, live: boolean, expires_at_ms: number | null = null) =>
       put(taskStateSubject(task), encode(zTaskEntry, { v: 1, live, expires_at_ms })),
     async read(afterSeq: number): Promise<readonly Entry[]> {

@@ -1,12 +1,12 @@
 import {
   ColonnadeError,
   decode,
-  TASK_BEAT_SUBJECT,
+  parseTaskStateSubject,
+  TASK_HEARTBEAT_SUBJECT,
   TASK_STATES_STALE_MS,
-  taskOfSubject,
   zTaskEntry,
 } from '@colonnade/contracts';
-import { shareRun } from '@colonnade/service-kit';
+import { coalesceCalls } from '@colonnade/service-kit';
 
 /** The active tasks, for a service that does not read the estate. */
 export type TaskView = {
@@ -53,7 +53,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
     const requestedAtMs = performance.now();
     for (const entry of await read(seq)) {
       seq = entry.seq;
-      if (entry.subject === TASK_BEAT_SUBJECT) recordHeartbeat(entry.seq, requestedAtMs);
+      if (entry.subject === TASK_HEARTBEAT_SUBJECT) recordHeartbeat(entry.seq, requestedAtMs);
       else applyEntry(liveTasks, entry);
     }
   };
@@ -63,7 +63,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
     heartbeatSeq = entrySeq;
   };
   let isReading = false;
-  const refresh = shareRun(async () => {
+  const refresh = coalesceCalls(async () => {
     isReading = true;
     await readNewEntries().finally(() => {
       isReading = false;
@@ -91,7 +91,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
 }
 
 function applyEntry(liveTasks: Map<string, number | null>, { subject, payload }: Entry): void {
-  const task = taskOfSubject(subject);
+  const task = parseTaskStateSubject(subject);
   if (task === undefined) return;
   const entry = decode(zTaskEntry, payload);
   if (entry.live) liveTasks.set(task, entry.expires_at_ms);

@@ -1,20 +1,20 @@
 // Rules for API tokens that pillar-api and crypto-kms both apply.
 import {
   ColonnadeError,
-  permissionsOf,
+  getRolePermissions,
   type READER_RIGHTS,
   type Role,
-  type Scope,
+  type RoleScope,
   type SignInSettings,
 } from '@colonnade/contracts';
-import type { HeldRoles } from './oidc-roles.ts';
+import type { GrantedRoles } from './oidc-roles.ts';
 
 /** When sign-in for people is enabled, new API token names must have this prefix and people's names must not. */
 export const API_TOKEN_PREFIX = 'token/';
 
 /** Returns the rights that crypto-kms grants to a token with these roles. */
-export function readerRights({ roles, scopedRoles }: HeldRoles): (typeof READER_RIGHTS)[number][] {
-  const permissions = permissionsOf([...roles, ...scopedRoles.map(({ role }) => role)]);
+export function getReaderRights({ roles, scopedRoles }: GrantedRoles): (typeof READER_RIGHTS)[number][] {
+  const permissions = getRolePermissions([...roles, ...scopedRoles.map(({ role }) => role)]);
   const reveal = permissions.has('secret:reveal') ? (['reveal'] as const) : [];
   const admin = permissions.has('token:write') ? (['admin'] as const) : [];
   const task = permissions.has('pillar:write') ? (['task'] as const) : [];
@@ -25,15 +25,15 @@ export function readerRights({ roles, scopedRoles }: HeldRoles): (typeof READER_
  * Returns the scopes in which a token may reveal secrets. crypto-kms enforces them as far as it can without reading the
  * estate.
  */
-export function revealScopes({ roles, scopedRoles }: HeldRoles): { reveal_scopes?: Scope[] } {
-  const canReveal = (role: Role) => permissionsOf([role]).has('secret:reveal');
+export function getRevealScopes({ roles, scopedRoles }: GrantedRoles): { reveal_scopes?: RoleScope[] } {
+  const canReveal = (role: Role) => getRolePermissions([role]).has('secret:reveal');
   if (roles.some(canReveal)) return {};
   const scopes = scopedRoles.filter(({ role }) => canReveal(role)).map(({ role: _, ...scope }) => scope);
   return scopes.length === 0 ? {} : { reveal_scopes: scopes };
 }
 
 /** The default and maximum lifetime of a new API token, or undefined if there is no limit. */
-export function longestTokenLifeS(settings: SignInSettings | undefined): number | undefined {
+export function getMaxTokenLifetimeS(settings: SignInSettings | undefined): number | undefined {
   return settings?.max_token_days === undefined ? undefined : settings.max_token_days * 86_400;
 }
 
@@ -51,7 +51,7 @@ export function checkNewToken(
     const reason = `sign-in for people is enabled, so name an API token ${API_TOKEN_PREFIX}NAME`;
     throw new ColonnadeError('unprocessable', `sub: ${reason}`, { field: 'sub' });
   }
-  const maxLifetimeS = longestTokenLifeS(settings);
+  const maxLifetimeS = getMaxTokenLifetimeS(settings);
   if (maxLifetimeS === undefined || (lifetimeS !== undefined && lifetimeS <= maxLifetimeS)) return;
   const reason = `max_token_days is ${settings?.max_token_days}, so choose a shorter lifetime or omit it`;
   throw new ColonnadeError('unprocessable', `expires_in_s: ${reason}`, { field: 'expires_in_s' });

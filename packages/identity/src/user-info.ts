@@ -2,8 +2,8 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
 import { z } from 'zod';
-import { fetchJson, quoteIssuer } from './issuer-fetch.ts';
-import { reasonOf } from './oidc-discovery.ts';
+import { fetchJson, sanitizeIssuerText } from './issuer-fetch.ts';
+import { getErrorMessage } from './oidc-discovery.ts';
 
 const zUserInfo = z.looseObject({ sub: z.string() });
 /** The statuses with which an endpoint refuses an access token (RFC 6750). */
@@ -29,7 +29,7 @@ export async function fetchUserInfo(
     const prefix = `the ID token lacks the claim "${missingClaim}", and the issuer's UserInfo endpoint`;
     const response = cause.cause;
     if (!(response instanceof Response && REFUSAL_STATUSES.includes(response.status)))
-      throw new ColonnadeError('unavailable', `${prefix} failed: ${reasonOf(cause)}`);
+      throw new ColonnadeError('unavailable', `${prefix} failed: ${getErrorMessage(cause)}`);
     const reason = `${prefix} refused the request (status ${response.status}): check "scopes" in sign_in`;
     throw new ColonnadeError('unauthorized', reason + describeChallenge(response, accessToken));
   });
@@ -45,5 +45,5 @@ function describeChallenge({ headers }: Response, accessToken: string): string {
   const challenge = (headers.get('www-authenticate') ?? '').replaceAll(accessToken, '[token]');
   const text = (/\berror_description="([^"]+)"/u.exec(challenge) ??
     /\berror="([^"]+)"/u.exec(challenge))?.[1];
-  return text === undefined ? '' : `. The issuer says: ${quoteIssuer(text)}`;
+  return text === undefined ? '' : `. The issuer says: ${sanitizeIssuerText(text)}`;
 }

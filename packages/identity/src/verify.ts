@@ -12,7 +12,7 @@ import {
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
 import type { VerifyKey } from './key-set.ts';
-import { type Checked, createTokenCheck } from './signed-token.ts';
+import { createTokenCheck, type VerifiedToken } from './signed-token.ts';
 
 /** The workload that a verified token belongs to. Whether that workload is still alive must be checked separately. */
 export type WorkloadIdentity = {
@@ -53,7 +53,7 @@ export function createWorkloadCheck<K extends VerifyKey>({
   keys,
   audience,
   nowMs = Date.now,
-}: VerifyOptions<K>): (token: string) => Promise<Checked<K, WorkloadIdentity>> {
+}: VerifyOptions<K>): (token: string) => Promise<VerifiedToken<K, WorkloadIdentity>> {
   const check = createTokenCheck<K, WorkloadIdentity>({
     subject: 'the identity',
     not: 'is not a token of a workload',

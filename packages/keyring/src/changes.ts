@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { ColonnadeError, int } from '@colonnade/contracts';
 import { z } from 'zod';
-import type { State } from './state/state.ts';
+import type { KmsState } from './state/state.ts';
 import { type KeyState, zKeyName } from './versions.ts';
 
 /**
@@ -55,7 +55,11 @@ type VersionStatus = { state: KeyState | undefined; activeVersion: number; nowMs
  * can never be destroyed.
  * @throws ColonnadeError `not_found`, `conflict`, `bad_request`
  */
-export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, status: VersionStatus): void {
+export function assertSafeDecision(
+  { op, version }: KeyDecision,
+  rules: KeyRules,
+  status: VersionStatus,
+): void {
   if (status.state === undefined)
     throw new ColonnadeError('not_found', 'there is no such version of the key');
   const destruction = rules.ends.get(version);
@@ -104,7 +108,7 @@ type ChangeLog = {
 };
 
 /** @throws ColonnadeError `misconfigured` if a file is corrupt or missing */
-export async function openChangeLog(state: State, dir: string, name: string): Promise<ChangeLog> {
+export async function openChangeLog(state: KmsState, dir: string, name: string): Promise<ChangeLog> {
   state.open(dir);
   let changes: readonly KeyChange[] = [];
   let rules = replayChanges(changes);

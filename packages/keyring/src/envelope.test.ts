@@ -5,10 +5,10 @@ import { ColonnadeError, dekWrapAad, encodeTree, zEnc } from '@colonnade/contrac
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import { fc } from '../../../test/support/property.ts';
 import { type Kek, openValue, sealValue } from './envelope.ts';
-import { fixedKeys } from './fixed-keys.ts';
+import { createFixedKeys } from './fixed-keys.ts';
 
 const kek: Kek = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
-const keys = fixedKeys(kek);
+const keys = createFixedKeys(kek);
 const AAD = 'minion:web1:minion_id:web1;master:m1:db.password';
 const PLAIN: Value = fromPlain({ user: 'app', password: 's3cret', ports: [1, 2], ratio: 1.5 });
 
@@ -298,7 +298,7 @@ describe('rejects plaintext that is not a valid value', () => {
 test('fails with a different KEK of the same name, without revealing why', () => {
   const otherKek: Kek = { kid: kek.kid, key: createSecretKey(randomBytes(32)) };
   for (const open of [
-    () => openValue(fixedKeys(otherKek), AAD, buildSealed()),
+    () => openValue(createFixedKeys(otherKek), AAD, buildSealed()),
     () => openValue(keys, 'x', buildSealed()),
   ]) {
     assert.throws(

@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, type KeyObject, randomBytes, randomFillSync } from 'node:crypto';
 import { ColonnadeError, dekWrapAad, ENC_MARKER, type Enc, LIMITS } from '@colonnade/contracts';
-import { canonicalBytes, parseValue, type Value, ValueError } from '@colonnade/value';
+import { parseValue, toCanonicalBytes, type Value, ValueError } from '@colonnade/value';
 
 /** The AES-256-GCM sizes that Salt.Box's format uses. */
 export const KEY_BYTES = 32;
@@ -11,7 +11,7 @@ export const TAG_BYTES = 16;
 export type Kek = { kid: string; key: KeyObject };
 
 /** The available keys. Only the active key encrypts, but any of them can decrypt. */
-export type Keys = {
+export type KekProvider = {
   /** @throws ColonnadeError `key_not_configured` */
   active(): Kek;
   find(kid: string): Kek | undefined;
@@ -33,9 +33,9 @@ const PLAINTEXT_LIMITS = { maxDepth: LIMITS.messageDepth - 8 };
  * so encrypting the same value twice gives different results.
  * @param aad the pillar's data AAD
  */
-export function sealValue(keys: Pick<Keys, 'active'>, aad: string, value: Value): Enc {
+export function sealValue(keys: Pick<KekProvider, 'active'>, aad: string, value: Value): Enc {
   const kek = keys.active();
-  const plaintext = canonicalBytes(value);
+  const plaintext = toCanonicalBytes(value);
   try {
     return sealBytes(kek, aad, plaintext);
   } finally {
@@ -72,7 +72,7 @@ function sealBytes(kek: Kek, aad: string, plaintext: Uint8Array): Enc {
  * @throws ColonnadeError `value_invalid` (malformed), `kid_unknown` or `decrypt_failed`. There is no way to tell
  * whether the key, nonce, AAD, ciphertext or tag was wrong.
  */
-export function openValue(keys: Keys, aad: string, sealed: Value): Value {
+export function openValue(keys: KekProvider, aad: string, sealed: Value): Value {
   return withPlaintext(keys, aad, sealed, parsePlaintext);
 }
 
@@ -81,19 +81,19 @@ export function openValue(keys: Keys, aad: string, sealed: Value): Value {
  * byte, even if it isn't canonical.
  * @throws ColonnadeError like `openValue`
  */
-export function resealValue(keys: Keys, aad: { from: string; to: string }, sealed: Value): Enc {
+export function resealValue(keys: KekProvider, aad: { from: string; to: string }, sealed: Value): Enc {
   return withPlaintext(keys, aad.from, sealed, (plaintext) => sealBytes(keys.active(), aad.to, plaintext));
 }
 
 /** The fields of `$enc` that hold the wrapped DEK. Only these change when the KEK does. */
-export type Wrapping = Pick<Enc['$enc'], 'kid' | 'dek_wrap_nonce_b64' | 'dek_wrapped_b64'>;
+export type DekWrapping = Pick<Enc['$enc'], 'kid' | 'dek_wrap_nonce_b64' | 'dek_wrapped_b64'>;
 
 /**
  * Rewraps a value's DEK with the active key. The ciphertext is untouched, and the new wrapping is bound to the same AAD
  * as the old one.
  * @throws ColonnadeError like `openValue`
  */
-export function rewrapDek(keys: Keys, aad: string, wrapping: Wrapping): Wrapping {
+export function rewrapDek(keys: KekProvider, aad: string, wrapping: DekWrapping): DekWrapping {
   const active = keys.active();
   const { kek, wrapNonce, wrappedDek } = parseWrapping(wrapping, keys.find);
   const dek = decrypt(kek.key, wrapNonce, dekWrapAad(kek.kid, aad), wrappedDek);
@@ -110,7 +110,7 @@ export function rewrapDek(keys: Keys, aad: string, wrapping: Wrapping): Wrapping
   }
 }
 
-function parseEnvelopeWithKeys(keys: Keys, sealed: Value): Envelope {
+function parseEnvelopeWithKeys(keys: KekProvider, sealed: Value): Envelope {
   try {
     return parseEnvelope(sealed, keys.find);
   } catch (error) {
@@ -120,7 +120,7 @@ function parseEnvelopeWithKeys(keys: Keys, sealed: Value): Envelope {
   }
 }
 
-function withPlaintext<T>(keys: Keys, aad: string, sealed: Value, use: (plaintext: Buffer) => T): T {
+function withPlaintext<T>(keys: KekProvider, aad: string, sealed: Value, use: (plaintext: Buffer) => T): T {
   const { kek, ...envelope } = parseEnvelopeWithKeys(keys, sealed);
   const dek = decrypt(kek.key, envelope.wrapNonce, dekWrapAad(kek.kid, aad), envelope.wrappedDek);
   try {

@@ -1,8 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Kek, Keys } from './envelope.ts';
+import type { Kek, KekProvider } from './envelope.ts';
 
 /** Wraps a single configured key. If there is none, encrypting and decrypting fail with `key_not_configured`. */
-export function fixedKeys(kek: Kek | undefined): Keys {
+export function createFixedKeys(kek: Kek | undefined): KekProvider {
   const active = () => {
     if (kek === undefined) throw createKeyNotConfiguredError();
     return kek;

@@ -4,7 +4,7 @@ export {
   encrypt,
   KEY_BYTES,
   type Kek,
-  type Keys,
+  type KekProvider,
   NONCE_BYTES,
   openValue,
   resealValue,
@@ -12,31 +12,31 @@ export {
   sealValue,
   UnstorableValue,
 } from './envelope.ts';
-export { fixedKeys } from './fixed-keys.ts';
-export { explainKeyCommand, KEY_COMMAND_LIMIT_S, withoutKeys } from './key-command.ts';
+export { createFixedKeys } from './fixed-keys.ts';
+export { describeKeyCommandFailure, KEY_COMMAND_TIMEOUT_S, redactStderrTail } from './key-command.ts';
 export {
+  KEY_USES_PER_BYTE,
   type Keyring,
   type KeyringOptions,
   type KeyVersion,
+  MAX_KEY_USES,
   MAX_NOTICE_MS,
   openKeyring,
-  USES_LIMIT,
-  USES_PER_BYTE,
 } from './keyring.ts';
 export { openRestoredKeys } from './restored-keys.ts';
-export { listStateDir, openStateDir, stateFault } from './state/files.ts';
-export { folderState } from './state/folder.ts';
+export { listStateDir, openStateDir, toStateError } from './state/files.ts';
+export { createFolderState } from './state/folder.ts';
 export { moveToFolder, moveToStream } from './state/move.ts';
-export { COPY_FILE, type ReplicaOptions } from './state/replica.ts';
-export { readOrCreate, removeExpired, type State } from './state/state.ts';
+export { type ReplicaOptions, STREAM_COPY_FILE } from './state/replica.ts';
+export { type KmsState, readOrCreateEntry, removeExpiredEntries } from './state/state.ts';
 export { openStreamState } from './state/stream.ts';
 export {
-  isSameVersion,
+  formatVersionRef,
+  isSameKeyVersion,
   openKey,
   type RootKey,
   sealKey,
   toRootKey,
-  versionRef,
   zKeyName,
   zSealedKey,
 } from './versions.ts';

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type KeyringOptions, openKeyring } from './keyring.ts';
-import { folderState } from './state/folder.ts';
+import { createFolderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';
 
 const createRootKey = () => toRootKey(createSecretKey(randomBytes(32)));
@@ -16,7 +16,7 @@ async function createFixture() {
   const dir = await tempDir('keyring');
   const clock = { ms: 1_700_000_000_000 };
   const buildOptions = (overrides: Partial<KeyringOptions> = {}): KeyringOptions => ({
-    state: folderState(dir.path),
+    state: createFolderState(dir.path),
     name: 'pillars',
     root,
     prepublishMs: 1000,

@@ -1,16 +1,16 @@
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { checkDecision, type KeyDecision, type KeyRules, openChangeLog } from './changes.ts';
-import type { Kek, Keys } from './envelope.ts';
-import type { State } from './state/state.ts';
+import { assertSafeDecision, type KeyDecision, type KeyRules, openChangeLog } from './changes.ts';
+import type { Kek, KekProvider } from './envelope.ts';
+import type { KmsState } from './state/state.ts';
 import {
-  activeOf,
-  ageOfActiveMs,
-  isNextWaiting,
+  computeVersionStates,
+  findActiveVersion,
+  getActiveVersionAgeMs,
+  hasPendingVersion,
   type KeyState,
   openVersionFiles,
   type RootKey,
-  statesOf,
   type VersionFile,
   type VersionFiles,
 } from './versions.ts';
@@ -25,7 +25,7 @@ export type KeyVersion = Pick<VersionFile, 'version' | 'kid' | 'created_at_ms' |
 };
 
 /** The versions of one named key. */
-export type Keyring = Keys & {
+export type Keyring = KekProvider & {
   name: string;
   versions(): readonly KeyVersion[];
   /** The oldest version that may decrypt. */
@@ -71,7 +71,7 @@ export type Keyring = Keys & {
 type RecordErasure = (version: number, erase: () => Promise<KeyVersion>) => Promise<KeyVersion>;
 
 export type KeyringOptions = {
-  state: State;
+  state: KmsState;
   name: string;
   root: RootKey;
   /** Keys encrypted with this root key are re-encrypted with `root`. Pillar values don't change. */
@@ -128,9 +128,9 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   const findVersion = (version: number) => listVersions().find((candidate) => candidate.version === version);
   const applyDecision = async (decision: KeyDecision): Promise<KeyVersion> => {
     await refresh();
-    const activeVersion = activeOf(files(), getEffectiveNowMs())?.version ?? 0;
+    const activeVersion = findActiveVersion(files(), getEffectiveNowMs())?.version ?? 0;
     const status = { state: findVersion(decision.version)?.state, activeVersion, nowMs: nowMs() };
-    checkDecision(decision, log.rules(), status);
+    assertSafeDecision(decision, log.rules(), status);
     if (!(await log.append(decision, nowMs())))
       throw new ColonnadeError(
         'conflict',
@@ -139,11 +139,11 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     return findVersion(decision.version) as KeyVersion;
   };
   const isRotating = (noticeMs: number): boolean => {
-    if (noticeMs > 0) return isNextWaiting(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS);
+    if (noticeMs > 0) return hasPendingVersion(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS);
     const canOvertake = (file: VersionFile) =>
       file.active_from_ms > nowMs() && file.active_from_ms - file.created_at_ms > prepublishMs;
     const blockingFiles = files().filter((file) => !canOvertake(file));
-    return isNextWaiting(blockingFiles, nowMs(), maxPendingMs);
+    return hasPendingVersion(blockingFiles, nowMs(), maxPendingMs);
   };
   const createVersion = (version: number, activeFromMs: number, importedKek?: Kek) =>
     versionFiles.make(version, { nowMs: nowMs(), activeFromMs }, importedKek);
@@ -158,7 +158,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   return {
     name,
     active() {
-      const version = activeOf(files(), getEffectiveNowMs());
+      const version = findActiveVersion(files(), getEffectiveNowMs());
       const key = version && versionFiles.find(version.kid)?.key;
       if (version === undefined || key === undefined)
         throw new ColonnadeError('key_not_configured', `no version of the key ${name} is active`);
@@ -175,13 +175,15 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       // already has it. If the clock went back, we can't tell how long ago that read was.
       const elapsedMs = nowMs() - readAtMs;
       if (elapsedMs < 0 || elapsedMs >= prepublishMs / 2) await refresh();
-      const active = activeOf(files(), getEffectiveNowMs());
+      const active = findActiveVersion(files(), getEffectiveNowMs());
       if (active !== undefined) await useCounter.claim(active.version, encryptions);
     },
     versions: listVersions,
     minVersion: () => log.rules().minVersion,
     ageMs: () =>
-      versionFiles.isMoved() ? undefined : ageOfActiveMs(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS),
+      versionFiles.isMoved()
+        ? undefined
+        : getActiveVersionAgeMs(files(), nowMs(), maxPendingMs + MAX_NOTICE_MS),
     isMoved: versionFiles.isMoved,
     async rotate(noticeMs = 0) {
       await refresh();
@@ -239,10 +241,10 @@ function assertKekInKeyring({ first, name }: KeyringOptions, versionFiles: Pick<
 function toKeyVersions(
   files: readonly VersionFile[],
   { ends }: KeyRules,
-  useCounter: Uses,
+  useCounter: KeyUseCounter,
   nowMs: number,
 ): KeyVersion[] {
-  const states = statesOf(files, nowMs, ends);
+  const states = computeVersionStates(files, nowMs, ends);
   return files
     .toSorted((a, b) => a.version - b.version)
     .map(({ version, kid, created_at_ms, active_from_ms }) => ({
@@ -261,13 +263,13 @@ function toKeyVersions(
  * The number of encryptions that each byte of a counter file represents. The byte is written first, so a killed replica
  * may overcount but never undercounts.
  */
-export const USES_PER_BYTE = 16_384;
+export const KEY_USES_PER_BYTE = 16_384;
 
 /** The maximum number of encryptions with random nonces for one AES-GCM key (NIST SP 800-38D, 8.3). */
-export const USES_LIMIT = 2 ** 32;
+export const MAX_KEY_USES = 2 ** 32;
 
 /** Counts the encryptions done with each key version, across all replicas. */
-export type Uses = {
+export type KeyUseCounter = {
   /**
    * Reserves `count` encryptions before a replica performs them.
    * @throws ColonnadeError `unavailable`
@@ -277,7 +279,7 @@ export type Uses = {
   count(version: number): number;
 };
 
-function openUseCounter(state: State, dir: string): Uses {
+function openUseCounter(state: KmsState, dir: string): KeyUseCounter {
   state.open(dir);
   const allowances = new Map<number, number>();
   const getCounterFile = (version: number) => path.join(dir, `v${String(version).padStart(6, '0')}`);
@@ -287,15 +289,15 @@ function openUseCounter(state: State, dir: string): Uses {
       const remaining = (allowances.get(version) ?? 0) - count;
       allowances.set(version, remaining);
       if (remaining >= 0) return;
-      const bytes = Math.ceil(-remaining / USES_PER_BYTE);
-      allowances.set(version, remaining + bytes * USES_PER_BYTE);
+      const bytes = Math.ceil(-remaining / KEY_USES_PER_BYTE);
+      allowances.set(version, remaining + bytes * KEY_USES_PER_BYTE);
       try {
         await state.add(getCounterFile(version), bytes);
       } catch (error) {
-        allowances.set(version, (allowances.get(version) ?? 0) - bytes * USES_PER_BYTE);
+        allowances.set(version, (allowances.get(version) ?? 0) - bytes * KEY_USES_PER_BYTE);
         throw error;
       }
     },
-    count: (version) => state.total(getCounterFile(version)) * USES_PER_BYTE,
+    count: (version) => state.total(getCounterFile(version)) * KEY_USES_PER_BYTE,
   };
 }

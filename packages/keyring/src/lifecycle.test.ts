@@ -4,8 +4,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
-import { openKeyring, USES_PER_BYTE } from './keyring.ts';
-import { folderState } from './state/folder.ts';
+import { KEY_USES_PER_BYTE, openKeyring } from './keyring.ts';
+import { createFolderState } from './state/folder.ts';
 import { toRootKey } from './versions.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));
@@ -17,7 +17,7 @@ async function createFixture() {
   const clock = { ms: 1_700_000_000_000 };
   const open = () =>
     openKeyring({
-      state: folderState(dir.path),
+      state: createFolderState(dir.path),
       name: 'pillars',
       root,
       prepublishMs: 1000,
@@ -175,13 +175,13 @@ test('refreshes a stale keyring before encrypting', async () => {
 test('counts encryptions across replicas and never undercounts', async () => {
   await using world = await createFixture();
   const replica = await world.open();
-  const getUseCounts = () => world.ring.versions().map(({ encryptions }) => encryptions / USES_PER_BYTE);
+  const getUseCounts = () => world.ring.versions().map(({ encryptions }) => encryptions / KEY_USES_PER_BYTE);
   assert.deepEqual(getUseCounts(), [0, 0]);
   await world.ring.prepare(10);
-  await world.ring.prepare(USES_PER_BYTE - 10);
+  await world.ring.prepare(KEY_USES_PER_BYTE - 10);
   assert.deepEqual(getUseCounts(), [0, 1]);
   await world.ring.prepare(1);
-  await Promise.all(Array.from({ length: 4 }, () => replica.prepare(USES_PER_BYTE / 2)));
+  await Promise.all(Array.from({ length: 4 }, () => replica.prepare(KEY_USES_PER_BYTE / 2)));
   assert.deepEqual(getUseCounts(), [0, 4]);
   await (await world.open()).prepare(1);
   assert.deepEqual(getUseCounts(), [0, 5]);

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { ColonnadeError, decode, int, type KEY_STATES } from '@colonnade/contracts';
 import { z } from 'zod';
 import { decodeBase64, decrypt, encrypt, KEY_BYTES, type Kek, NONCE_BYTES, TAG_BYTES } from './envelope.ts';
-import type { State } from './state/state.ts';
+import type { KmsState } from './state/state.ts';
 
 export const zKeyName = z
   .string()
@@ -43,7 +43,7 @@ const zVersionFile = z.strictObject({
 export type VersionFile = z.output<typeof zVersionFile>;
 
 /** Formats a key version for audit records. This is unambiguous because a key name can't contain a colon. */
-export function versionRef(name: string, version: number): string {
+export function formatVersionRef(name: string, version: number): string {
   return `${name}:${version}`;
 }
 
@@ -54,12 +54,12 @@ export type KeyState = (typeof KEY_STATES)[number];
  * The state is never stored, so replicas can't disagree for longer than their clocks differ.
  * @param destroyedVersions the destroyed versions
  */
-export function statesOf(
+export function computeVersionStates(
   versions: readonly VersionFile[],
   nowMs: number,
   destroyedVersions: { has(version: number): boolean },
 ): Map<number, KeyState> {
-  const active = activeOf(versions, nowMs)?.version ?? 0;
+  const active = findActiveVersion(versions, nowMs)?.version ?? 0;
   return new Map(
     versions.map((file) => {
       if (file.destroyed_at_ms !== null || destroyedVersions.has(file.version))
@@ -72,7 +72,7 @@ export function statesOf(
 }
 
 /** Returns the version that currently encrypts. */
-export function activeOf(versions: readonly VersionFile[], nowMs: number): VersionFile | undefined {
+export function findActiveVersion(versions: readonly VersionFile[], nowMs: number): VersionFile | undefined {
   return versions
     .filter((file) => file.destroyed_at_ms === null && file.active_from_ms <= nowMs)
     .sort((a, b) => b.version - a.version)[0];
@@ -81,15 +81,15 @@ export function activeOf(versions: readonly VersionFile[], nowMs: number): Versi
 /**
  * Returns the age of the active version, which determines when to rotate, or undefined if a new version is already
  * pending.
- * @param maxPendingMs see `isNextWaiting`
+ * @param maxPendingMs see `hasPendingVersion`
  */
-export function ageOfActiveMs(
+export function getActiveVersionAgeMs(
   versions: readonly VersionFile[],
   nowMs: number,
   maxPendingMs: number,
 ): number | undefined {
-  const active = activeOf(versions, nowMs);
-  if (active === undefined || isNextWaiting(versions, nowMs, maxPendingMs)) return undefined;
+  const active = findActiveVersion(versions, nowMs);
+  if (active === undefined || hasPendingVersion(versions, nowMs, maxPendingMs)) return undefined;
   return nowMs - active.active_from_ms;
 }
 
@@ -97,12 +97,12 @@ export function ageOfActiveMs(
  * Whether a new version is pending.
  * @param maxPendingMs ignore versions that activate further ahead than this, because a wrong clock created them
  */
-export function isNextWaiting(
+export function hasPendingVersion(
   versions: readonly VersionFile[],
   nowMs: number,
   maxPendingMs: number,
 ): boolean {
-  const active = activeOf(versions, nowMs)?.version ?? 0;
+  const active = findActiveVersion(versions, nowMs)?.version ?? 0;
   return versions.some((file) => file.version > active && file.active_from_ms <= nowMs + maxPendingMs);
 }
 
@@ -128,7 +128,7 @@ export type VersionFiles = {
 };
 
 type VersionFilesOptions = {
-  state: State;
+  state: KmsState;
   dir: string;
   name: string;
   root: RootKey;
@@ -197,7 +197,7 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
   };
 }
 
-async function readVersion(state: State, dir: string, entry: string, name: string): Promise<VersionFile> {
+async function readVersion(state: KmsState, dir: string, entry: string, name: string): Promise<VersionFile> {
   const file = await state.read(path.join(dir, entry), zVersionFile);
   const matchesName = file !== undefined && file.name === name && getVersionFileName(file.version) === entry;
   if (matchesName) return file;
@@ -211,7 +211,11 @@ async function readVersion(state: State, dir: string, entry: string, name: strin
  * Whether a version file that has changed is still the same version, as it is after an erasure or a root key change.
  * @throws ColonnadeError if it is damaged
  */
-export function isSameVersion(content: Uint8Array, earlier: Uint8Array, root: RootKey | undefined): boolean {
+export function isSameKeyVersion(
+  content: Uint8Array,
+  earlier: Uint8Array,
+  root: RootKey | undefined,
+): boolean {
   const { name, version, kid, sealed, created_at_ms } = decode(zVersionFile, content);
   if (root && sealed?.root === root.id) openKey(root, buildKeyContext(name, version, kid), sealed).fill(0);
   return created_at_ms === decode(zVersionFile, earlier).created_at_ms;

@@ -1,20 +1,25 @@
 import { ColonnadeError, isStopName } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { keepJson, type Value, type ValueObject } from '@colonnade/value';
+import { attachRawJson, type Value, type ValueObject } from '@colonnade/value';
 import { mergeValues } from './deep-merge.ts';
 import type { LayeredKey } from './layers.ts';
-import { isHidden, isOutlined } from './outlines/needed.ts';
-import { createResolver, type Facts, faultError, type Resolver } from './outlines/resolve.ts';
+import { hasOutlineLayer, isHiddenKey } from './outlines/needed.ts';
+import {
+  createOutlineResolver,
+  type MinionFacts,
+  type OutlineResolver,
+  toResolveError,
+} from './outlines/resolve.ts';
 
 /**
  * Builds a minion's pillar from its keys and their decrypted secrets. `marked` names the values that still contain
  * markers because they have numeric keys, bytes or large integers. A resolved outline is kept only as JSON text, so it
- * can be passed to `orderedText` but not inspected.
+ * can be passed to `stringifyOrdered` but not inspected.
  * @throws ColonnadeError `value_invalid` for a marker that cannot be resolved
  */
 export function buildPillar(
   keys: readonly LayeredKey[],
-  facts: Facts,
+  facts: MinionFacts,
   plaintexts: ReadonlyMap<PillarRecord, Value>,
   grains?: ValueObject,
 ): { pillar: ValueObject; marked: string[] } {
@@ -26,18 +31,18 @@ export function buildPillar(
     if (value === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
     return value;
   };
-  let resolver: Resolver | undefined;
+  let resolver: OutlineResolver | undefined;
   for (const key of keys) {
-    if (!isOutlined(key)) pillar[key.name] = mergeValues(key.layers.map(getPlainValue), key.strategy);
-    else if (!isHidden(key)) {
-      resolver ??= createResolver(createKeyFinder(keys), { facts, grains, opened: plaintexts });
+    if (!hasOutlineLayer(key)) pillar[key.name] = mergeValues(key.layers.map(getPlainValue), key.strategy);
+    else if (!isHiddenKey(key)) {
+      resolver ??= createOutlineResolver(createKeyFinder(keys), { facts, grains, opened: plaintexts });
       const json = resolver.resolveJson(key.name);
       if (json !== undefined) {
-        if (!isStopName(key.name)) pillar[key.name] = keepJson({}, json);
+        if (!isStopName(key.name)) pillar[key.name] = attachRawJson({}, json);
         continue;
       }
       const { value, isMarked } = resolver.resolve(key.name);
-      if (resolver.faults[0] !== undefined) throw faultError(resolver.faults[0]);
+      if (resolver.faults[0] !== undefined) throw toResolveError(resolver.faults[0]);
       pillar[key.name] = value;
       if (isMarked) marked.push(key.name);
     }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MergeStrategy } from '@colonnade/contracts';
-import { orderedText, parseValue, type Value } from '@colonnade/value';
+import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
 import { mergeValues, traceMerge } from './deep-merge.ts';
 
 const CASES: [MergeStrategy, values: string, merged: string, traced: string][] = [
@@ -28,8 +28,8 @@ const CASES: [MergeStrategy, values: string, merged: string, traced: string][] =
 for (const [strategy, text, merged, traced] of CASES) {
   test(`${strategy}: ${text}`, () => {
     const values = parseValue(`[${text}]`) as Value[];
-    assert.equal(orderedText(mergeValues(values, strategy)), merged);
-    assert.equal(orderedText(values), `[${text}]`, 'cached values were changed');
+    assert.equal(stringifyOrdered(mergeValues(values, strategy)), merged);
+    assert.equal(stringifyOrdered(values), `[${text}]`, 'cached values were changed');
     const paths = traceMerge(
       values.map((value, origin) => ({ origin, value })),
       strategy,

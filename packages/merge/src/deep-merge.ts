@@ -1,9 +1,9 @@
 import type { MergeStrategy } from '@colonnade/contracts';
 import {
-  canonicalText,
-  entriesOf,
   isMapping,
-  objectOf,
+  orderedEntries,
+  stringifyCanonical,
+  toOrderedObject,
   type Value,
   type ValueObject,
 } from '@colonnade/value';
@@ -20,22 +20,22 @@ export function mergeValues(values: readonly Value[], strategy: MergeStrategy, i
   return values.reduce((below, above) => {
     if (!canCombine(below, above, strategy, isLeaf)) return above;
     if (Array.isArray(below)) return joinLists(below, above as Value[], strategy);
-    const merged = new Map(entriesOf(below as ValueObject));
-    for (const [key, value] of entriesOf(above as ValueObject))
+    const merged = new Map(orderedEntries(below as ValueObject));
+    for (const [key, value] of orderedEntries(above as ValueObject))
       merged.set(key, mergeValues([merged.get(key) ?? null, value], strategy, isLeaf));
-    return objectOf(merged);
+    return toOrderedObject(merged);
   });
 }
 
 /** A value and its origin. The value is undefined if it is unknown, as it is for a secret. */
-export type Layer<T> = { origin: T; value: Value | undefined };
+export type MergeLayer<T> = { origin: T; value: Value | undefined };
 
 /**
  * Lists the origins of each leaf key in the merged value. An unknown value could override or extend any earlier layer,
  * so it is reported together with those layers under the empty path.
  */
 export function traceMerge<T>(
-  layers: readonly Layer<T>[],
+  layers: readonly MergeLayer<T>[],
   strategy: MergeStrategy,
   isLeaf = NO_LEAF,
 ): TracedPath<T>[] {
@@ -50,7 +50,7 @@ export function traceMerge<T>(
 type TracedPath<T> = { path: string[]; from: T[] };
 
 function trace<T>(
-  layers: readonly Layer<T>[],
+  layers: readonly MergeLayer<T>[],
   strategy: MergeStrategy,
   isLeaf: IsLeaf,
   path: string[],
@@ -61,7 +61,7 @@ function trace<T>(
   const effectiveLayers = layers.slice(firstIndex);
   const members = effectiveLayers.flatMap(({ origin, value: mapping }) =>
     isMapping(mapping) && !isLeaf(mapping)
-      ? entriesOf(mapping).map(([key, value]) => ({ key, origin, value }))
+      ? orderedEntries(mapping).map(([key, value]) => ({ key, origin, value }))
       : [],
   );
   if (members.length === 0) return [{ path, from: effectiveLayers.map(({ origin }) => origin) }];
@@ -83,5 +83,5 @@ function canCombine(
 function joinLists(below: Value[], above: Value[], strategy: MergeStrategy): Value[] {
   const items = [...below, ...above];
   if (strategy === 'deep_append') return items;
-  return [...Map.groupBy(items, canonicalText).values()].map(([first]) => first as Value);
+  return [...Map.groupBy(items, stringifyCanonical).values()].map(([first]) => first as Value);
 }

@@ -9,7 +9,7 @@ export const PILLARENV_POLICIES = ['entitled', 'trust'] as const;
 export type PillarenvPolicy = (typeof PILLARENV_POLICIES)[number];
 
 /** The requesting minion and what the estate knows about it. */
-export type Requester = {
+export type PillarRequester = {
   master: Pick<MasterRecord, 'envs'>;
   minion: Pick<MinionRecord, 'master' | 'id' | 'collections'>;
   tree: CollectionTree;
@@ -24,7 +24,7 @@ export type Requester = {
  */
 export function findForbiddenEnv(
   envs: readonly string[],
-  requester: Requester,
+  requester: PillarRequester,
   policy: PillarenvPolicy,
 ): string | undefined {
   if (policy === 'trust') return undefined;
@@ -32,7 +32,7 @@ export function findForbiddenEnv(
   return envs.find((env) => !isEntitled(env, requester, branches));
 }
 
-function isEntitled(env: string, requester: Requester, branches: ReadonlySet<string>): boolean {
+function isEntitled(env: string, requester: PillarRequester, branches: ReadonlySet<string>): boolean {
   const { master, tree } = requester;
   const parsed = parseEnv(env);
   switch (parsed.kind) {
@@ -55,7 +55,7 @@ function isEntitled(env: string, requester: Requester, branches: ReadonlySet<str
 /** Whether a task is active and targets the minion or one of its collections. */
 function isForMinion(
   task: TaskRecord | undefined,
-  { minion, nowMs }: Requester,
+  { minion, nowMs }: PillarRequester,
   branches: ReadonlySet<string>,
 ): boolean {
   if (task === undefined || !isLiveTask(task, nowMs)) return false;

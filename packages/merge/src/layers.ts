@@ -1,19 +1,19 @@
-import { MERGE_OPTIONS, type MergeStrategy, readMergeOptions } from '@colonnade/contracts';
+import { MERGE_OPTIONS_PILLAR, type MergeStrategy, readMergeOptions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { kindOf } from '@colonnade/policies/kinds';
-import type { Merged, MergedKey } from './winners.ts';
+import { getDefinitionKind } from '@colonnade/policies/kinds';
+import type { MergedKey, MergedRecords } from './winners.ts';
 
 /** A pillar name and the records that contribute to its value, most general first. */
 export type LayeredKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };
 
 /** Applies the minion's merge options. @throws ColonnadeError `value_invalid` if they are malformed */
-export function layeredKeys(merged: Merged): LayeredKey[] {
-  const options = merged.get(MERGE_OPTIONS);
+export function toLayeredKeys(merged: MergedRecords): LayeredKey[] {
+  const options = merged.get(MERGE_OPTIONS_PILLAR);
   const strategies = options && readMergeOptions(listLayers(options).map(({ value }) => value));
   const keys: LayeredKey[] = [];
   for (const [name, key] of merged) {
-    if (name === MERGE_OPTIONS) continue;
-    const strategy = strategyOf(name, strategies?.(name));
+    if (name === MERGE_OPTIONS_PILLAR) continue;
+    const strategy = resolveMergeStrategy(name, strategies?.(name));
     keys.push({ name, strategy, layers: strategy === 'whole' ? [key.winner] : listLayers(key) });
   }
   return keys;
@@ -23,8 +23,8 @@ export function layeredKeys(merged: Merged): LayeredKey[] {
  * Returns the strategy for a name, given the one in the merge options. Policy definitions are validated as a whole, so
  * they are never deep-merged.
  */
-export function strategyOf(name: string, configured: MergeStrategy | undefined): MergeStrategy {
-  return configured === undefined || kindOf(name) !== undefined ? 'whole' : configured;
+export function resolveMergeStrategy(name: string, configured: MergeStrategy | undefined): MergeStrategy {
+  return configured === undefined || getDefinitionKind(name) !== undefined ? 'whole' : configured;
 }
 
 function listLayers({ winner, overrode }: MergedKey): PillarRecord[] {

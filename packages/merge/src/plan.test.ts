@@ -4,7 +4,7 @@ import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fc } from '../../../test/support/property.ts';
 import { type EstateView, planMerge } from './plan.ts';
 import { createCollectionTree } from './tree.ts';
-import { type Merged, mergeScopes } from './winners.ts';
+import { type MergedRecords, mergeScopes } from './winners.ts';
 
 /** The pools are small so that scopes, names and IDs collide often. Some entries deliberately look like keywords. */
 const IDS = ['a', 'b', 'c', 'd', 'e', 'user', 'base', '__proto__'] as const;
@@ -105,7 +105,7 @@ function createView(estate: Estate): EstateView {
   };
 }
 
-function merge(estate: Estate, pillarenv: string): Merged {
+function merge(estate: Estate, pillarenv: string): MergedRecords {
   const view = createView(estate);
   const plan = planMerge(view, { master: MASTER, minionId: MINION, pillarenv, tokenId: undefined }, 'trust');
   assert.equal(plan.kind, 'merged');

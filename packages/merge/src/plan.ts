@@ -9,7 +9,7 @@ import type {
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { resolveScopes } from './scopes.ts';
 import { type CollectionTree, withAncestors } from './tree.ts';
-import { type Merged, mergeScopes } from './winners.ts';
+import { type MergedRecords, mergeScopes } from './winners.ts';
 
 const MAX_QUOTED_CHARS = 200;
 
@@ -32,12 +32,12 @@ type PlanRequest = {
 };
 
 /** The outcome of evaluating a request against one snapshot of the estate. */
-export type Plan =
+export type MergePlan =
   | {
       kind: 'merged';
       envs: readonly string[];
       scopes: readonly string[];
-      merged: Merged;
+      merged: MergedRecords;
       /** The collections that Salt can target, whichever environments the request names. */
       collections: string[];
     }
@@ -52,7 +52,7 @@ export function planMerge(
   request: PlanRequest,
   policy: PillarenvPolicy,
   nowMs: number = Date.now(),
-): Plan {
+): MergePlan {
   const master = view.master(request.master);
   const minion = view.minion(request.master, request.minionId);
   const tree = view.tree();

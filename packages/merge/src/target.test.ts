@@ -7,7 +7,7 @@ import {
   taskTarget,
   taskTemplateTarget,
 } from '@colonnade/contracts';
-import { targetOfEnv } from './target.ts';
+import { parseEnvTarget } from './target.ts';
 
 test('every target can be recovered from its pillarenv', () => {
   const targets = [
@@ -18,10 +18,10 @@ test('every target can be recovered from its pillarenv', () => {
     taskTarget('t1'),
     taskTemplateTarget('deploy', 'ann'),
   ];
-  for (const target of targets) assert.deepEqual(targetOfEnv(target.pillarenv), target);
+  for (const target of targets) assert.deepEqual(parseEnvTarget(target.pillarenv), target);
 });
 
 test('a malformed pillarenv has no target', () => {
   for (const env of ['', 'task:', 'task_tpl:deploy', 'minion_id:web-1', 'a,b'])
-    assert.equal(targetOfEnv(env), undefined, env);
+    assert.equal(parseEnvTarget(env), undefined, env);
 });

@@ -1,7 +1,7 @@
 import { parseEnv, type ResolvedTarget, ROOT_TGT_ID } from '@colonnade/contracts';
 
 /** Returns the target for a pillarenv, or undefined if the pillarenv is not in a canonical form. */
-export function targetOfEnv(pillarenv: string): ResolvedTarget | undefined {
+export function parseEnvTarget(pillarenv: string): ResolvedTarget | undefined {
   const env = parseEnv(pillarenv);
   switch (env.kind) {
     case 'plain':

@@ -2,7 +2,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 
 /** The records for one name in a merged pillar: the winner, and the records it overrode, nearest first. */
 export type MergedKey = { winner: PillarRecord; overrode: readonly PillarRecord[] };
-export type Merged = ReadonlyMap<string, MergedKey>;
+export type MergedRecords = ReadonlyMap<string, MergedKey>;
 
 /**
  * Applies the scopes in order, so that later values win. The first entry of `overrode` is the record that would win if
@@ -11,7 +11,7 @@ export type Merged = ReadonlyMap<string, MergedKey>;
 export function mergeScopes(
   scopes: readonly string[],
   listPillars: (scope: string) => readonly PillarRecord[],
-): Merged {
+): MergedRecords {
   const merged = new Map<string, MergedKey>();
   for (const scope of scopes) {
     for (const record of listPillars(scope))

@@ -1,4 +1,4 @@
-import { type Expected, POLICIES_KEY } from '@colonnade/contracts';
+import { type ExpectedDirective, POLICIES_KEY } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import { z } from 'zod';
 
@@ -11,7 +11,7 @@ const zDelivered = z.array(
 );
 
 /** Lists the directives that should report a result for a compiled pillar, in run order. */
-export function listExpected(pillar: ValueObject): Expected[] {
+export function listExpectedDirectives(pillar: ValueObject): ExpectedDirective[] {
   return (zDelivered.safeParse(pillar[POLICIES_KEY]).data ?? []).flatMap(
     ({ id: policy, directives, discarded }) => [
       ...directives.map((directive) => ({ ...directive, policy })),
@@ -33,7 +33,7 @@ const MARKER = 'policy ';
 
 /** Compares the states of a run, given in execution order, with what was expected. */
 export function checkCompliance(
-  expected: readonly Expected[],
+  expected: readonly ExpectedDirective[],
   states: readonly StateReturn[],
 ): ComplianceReport[] {
   const byOwner = groupByOwner(expected, states);
@@ -62,7 +62,7 @@ export function checkCompliance(
 }
 
 /** A state belongs to the policy or directive that its ID starts with, or else to the most recently started policy. */
-function groupByOwner(expected: readonly Expected[], states: readonly StateReturn[]) {
+function groupByOwner(expected: readonly ExpectedDirective[], states: readonly StateReturn[]) {
   const owners = new Set(expected.flatMap(({ id, policy }) => [id, policy]));
   let current = '';
   return Map.groupBy(

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { ColonnadeError, decodeTree, int, zInstances, zValue } from '@colonnade/contracts';
-import { orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { z } from 'zod';
-import { type Kind, kindOf, MAIN_FIELD } from './kinds.ts';
+import { type DefinitionKind, getDefinitionKind, REQUIRED_FIELD_BY_KIND } from './kinds.ts';
 
 /** IDs become part of Salt state IDs and file paths, so they must be safe in both without quoting. */
 const ID = '[A-Za-z0-9_][A-Za-z0-9._-]{0,63}';
@@ -59,7 +59,7 @@ const SCHEMAS = {
   rule: z.strictObject({ ...commonFields, directives: z.array(zId) }),
 };
 
-type TypedDefinition<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
+type TypedDefinition<K extends DefinitionKind> = z.output<(typeof SCHEMAS)[K]> & {
   kind: K;
   /** The pillar's name without its kind prefix. */
   id: string;
@@ -69,29 +69,30 @@ type TypedDefinition<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
 };
 export type Technique = TypedDefinition<'technique'>;
 export type Directive = TypedDefinition<'directive'>;
-export type Rule = TypedDefinition<'rule'>;
-export type Definition = Technique | Directive | Rule;
+export type RuleDefinition = TypedDefinition<'rule'>;
+export type PolicyDefinition = Technique | Directive | RuleDefinition;
 
 /**
  * Whether a pillar is meant to be a definition, even a malformed one. An estate may have ordinary pillars with the same
  * prefixes.
  */
-export function claimsToDefine(name: string, value: Value): boolean {
-  const kind = kindOf(name);
-  return kind !== undefined && isMapping(value) && value[MAIN_FIELD[kind]] !== undefined;
+export function looksLikeDefinition(name: string, value: Value): boolean {
+  const kind = getDefinitionKind(name);
+  return kind !== undefined && isMapping(value) && value[REQUIRED_FIELD_BY_KIND[kind]] !== undefined;
 }
 
 /** Stored values are immutable, so a merger validates each only once. */
-const cache = new WeakMap<object, { name: string; found: Definition | string }>();
+const cache = new WeakMap<object, { name: string; found: PolicyDefinition | string }>();
 
 /**
  * Parses the technique, directive or rule in a pillar. Returns an error message if it is malformed, or undefined for an
  * ordinary name.
  */
-export function readDefinition(name: string, value: Value): Definition | string | undefined {
-  const kind = kindOf(name);
+export function parsePolicyDefinition(name: string, value: Value): PolicyDefinition | string | undefined {
+  const kind = getDefinitionKind(name);
   if (kind === undefined) return undefined;
-  if (!isMapping(value)) return `a ${kind} must be a mapping with the field "${MAIN_FIELD[kind]}"`;
+  if (!isMapping(value))
+    return `a ${kind} must be a mapping with the field "${REQUIRED_FIELD_BY_KIND[kind]}"`;
   const cached = cache.get(value);
   if (cached?.name === name) return cached.found;
   const result = decodeDefinition(kind, name.slice(kind.length + 1), value);
@@ -99,13 +100,19 @@ export function readDefinition(name: string, value: Value): Definition | string 
   return result;
 }
 
-function decodeDefinition(kind: Kind, id: string, value: ValueObject): Definition | string {
+function decodeDefinition(kind: DefinitionKind, id: string, value: ValueObject): PolicyDefinition | string {
   const idIssue = (kind === 'technique' ? zTechniqueId : zId).safeParse(id).error?.issues[0];
   if (idIssue !== undefined) return `the name after "${kind}/" ${idIssue.message}`;
   try {
     const fields = decodeTree(SCHEMAS[kind], value);
-    const digest = hash('sha256', orderedText(value.files ?? value.parameters ?? {})).slice(0, 8);
-    return { ...fields, kind, id, name: fields.name ?? withoutVersion(id), digest } as Definition;
+    const digest = hash('sha256', stringifyOrdered(value.files ?? value.parameters ?? {})).slice(0, 8);
+    return {
+      ...fields,
+      kind,
+      id,
+      name: fields.name ?? stripTechniqueVersion(id),
+      digest,
+    } as PolicyDefinition;
   } catch (error) {
     if (error instanceof ColonnadeError) return error.message;
     throw error;
@@ -113,7 +120,7 @@ function decodeDefinition(kind: Kind, id: string, value: ValueObject): Definitio
 }
 
 /** Turns `users/1.0` into `users`. */
-export function withoutVersion(technique: string): string {
+export function stripTechniqueVersion(technique: string): string {
   return technique.split('/', 1)[0] ?? technique;
 }
 

@@ -1,6 +1,6 @@
 import { POLICIES_KEY } from '@colonnade/contracts';
-import { entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
-import { type Definition, readDefinition } from './definitions.ts';
+import { orderedEntries, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
+import { type PolicyDefinition, parsePolicyDefinition } from './definitions.ts';
 import { orderPolicies, type Policy } from './order.ts';
 
 /**
@@ -12,16 +12,16 @@ export function foldPolicies(
   pillar: ValueObject,
   options: { isSecret: (name: string) => boolean; hasBase: boolean },
 ): ValueObject {
-  const definitions: Definition[] = [];
+  const definitions: PolicyDefinition[] = [];
   const entries: [string, Value][] = [];
-  for (const [name, value] of entriesOf(pillar)) {
-    const definition = options.isSecret(name) ? undefined : readDefinition(name, value);
+  for (const [name, value] of orderedEntries(pillar)) {
+    const definition = options.isSecret(name) ? undefined : parsePolicyDefinition(name, value);
     if (typeof definition === 'object') definitions.push(definition);
     else entries.push([name, value]);
   }
   const policies = options.hasBase ? orderPolicies(definitions) : [];
   if (policies.length > 0) entries.push([POLICIES_KEY, policies.map(toSaltPolicy)]);
-  return objectOf(entries);
+  return toOrderedObject(entries);
 }
 
 /** Don't name a field `values`, `items` or `keys`, because Jinja would find the dict method instead. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readDefaultNames } from './default-names.ts';
-import { readLibrary } from './library.ts';
+import { readTechniqueLibrary } from './library.ts';
 
 const folder = (path: string, overrides: Record<string, string | undefined> = {}) =>
   Object.entries({ 'technique.yaml': 'instances: one', 'init.sls': '', ...overrides }).flatMap(
@@ -21,7 +21,7 @@ test('parses default names with any separator, comments, escapes and either enco
 test("a version's default name takes precedence over its technique's", () => {
   const saved = { 'technique.yaml': '\ufeffinstances: many\r\n', 'resource/init.sls': '' };
   const names = ['techniques/default-directive-names.conf', Buffer.from('a/2: Two\na: Any')] as const;
-  const entries = readLibrary(
+  const entries = readTechniqueLibrary(
     new Map([names, ...folder('c/a/1'), ...folder('c/a/2'), ...folder('c/d/b/1', saved)]),
   );
   assert.deepEqual(
@@ -50,6 +50,6 @@ test('an error names its file', () => {
     [folder('a/1'), /CATEGORY/],
     [[...folder('c/a/1'), ...folder('d/a/1')], /techniques\/d\/a\/1 has the same id/],
   ] as const) {
-    assert.match(readLibrary(new Map(files))[0]?.faults.join() ?? '', problem);
+    assert.match(readTechniqueLibrary(new Map(files))[0]?.faults.join() ?? '', problem);
   }
 });

@@ -1,8 +1,14 @@
 import { hash } from 'node:crypto';
 import { ColonnadeError, decodeTree } from '@colonnade/contracts';
-import { createKeyFinder, objectOf, ValueError, type ValueObject, valueFromSaltYaml } from '@colonnade/value';
+import {
+  createKeyLineFinder,
+  toOrderedObject,
+  ValueError,
+  type ValueObject,
+  valueFromSaltYaml,
+} from '@colonnade/value';
 import { readDefaultNames } from './default-names.ts';
-import { readDefinition, withoutVersion, zTechniqueFile } from './definitions.ts';
+import { parsePolicyDefinition, stripTechniqueVersion, zTechniqueFile } from './definitions.ts';
 
 /** A repository's files, by path. `link` marks a symbolic link or a submodule. */
 export type RepositoryFiles = ReadonlyMap<string, Buffer | 'link'>;
@@ -17,7 +23,7 @@ const TECHNIQUE_FILE = 'technique.yaml';
  * Reads every technique under `techniques/CATEGORY/ID/VERSION`, sorted by path. Each fault names its file and, if
  * known, its line.
  */
-export function readLibrary(files: RepositoryFiles): LibraryEntry[] {
+export function readTechniqueLibrary(files: RepositoryFiles): LibraryEntry[] {
   const names = files.get(DEFAULT_NAMES_FILE);
   const defaults = readDefaultNames(typeof names === 'object' ? names : new Uint8Array());
   const entries = findFolders([...files.keys()]).map((path) => readEntry(path, files, defaults));
@@ -57,10 +63,10 @@ function readEntry(
   if (typeof fields === 'string') return { id, path, value: {}, faults: [fields, ...problems] };
   folderFiles.delete(TECHNIQUE_FILE);
   const hashes = [...folderFiles].map(([file, content]) => [file, hash('sha256', content)] as const);
-  const files = objectOf(hashes.sort(([a], [b]) => (a < b ? -1 : 1)));
-  const name = defaults.get(id) ?? defaults.get(withoutVersion(id));
+  const files = toOrderedObject(hashes.sort(([a], [b]) => (a < b ? -1 : 1)));
+  const name = defaults.get(id) ?? defaults.get(stripTechniqueVersion(id));
   const value = { ...fields, ...(name === undefined ? {} : { default_name: name }), path, files };
-  const definition = readDefinition(`technique/${id}`, value);
+  const definition = parsePolicyDefinition(`technique/${id}`, value);
   if (typeof definition === 'string') problems.push(`${path}: ${definition}`);
   return { id, path, value, faults: problems };
 }
@@ -94,7 +100,7 @@ function parseTechniqueFile(file: string, content: Buffer | undefined): ValueObj
   } catch (error) {
     if (error instanceof ValueError) return `${file}: ${error.message}`;
     if (!(error instanceof ColonnadeError)) throw error;
-    const line = error.field && createKeyFinder(yaml.toString())([error.field]);
+    const line = error.field && createKeyLineFinder(yaml.toString())([error.field]);
     return `${file}:${line ?? 1}: ${error.message}`;
   }
 }

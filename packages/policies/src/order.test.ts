@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromPlain, orderedText, type ValueObject } from '@colonnade/value';
-import { readDefinition } from './definitions.ts';
+import { fromPlain, stringifyOrdered, type ValueObject } from '@colonnade/value';
+import { parsePolicyDefinition } from './definitions.ts';
 import { foldPolicies } from './fold.ts';
 import { explainPolicies } from './view.ts';
 
@@ -107,7 +107,7 @@ test('every permutation gives the same bytes, even if all names are equal', () =
         'rule/a': { name: 'Same', directives },
         'rule/b': { name: 'same', directives },
       });
-      return permutations(pillars).map((entries) => orderedText(fold(Object.fromEntries(entries))));
+      return permutations(pillars).map((entries) => stringifyOrdered(fold(Object.fromEntries(entries))));
     });
     assert.deepEqual([texts.length, new Set(texts).size], [720, 1]);
   }
@@ -122,7 +122,7 @@ test('leaves other pillars unchanged, whatever their names', () => {
   };
   const isSecret = (name: string) => name === 'rule/secret';
   const folded = fold({ ...others, 'technique/t/1': technique('one') }, { isSecret });
-  assert.equal(orderedText(folded), JSON.stringify(others));
+  assert.equal(stringifyOrdered(folded), JSON.stringify(others));
   assert.deepEqual(Object.keys(fold(THREE_RULES)), ['colonnade_policies']);
   assert.deepEqual(Object.keys(fold(THREE_RULES, { hasBase: false })), []);
 });
@@ -137,6 +137,6 @@ test('an error names its field', () => {
     ['technique/t/1', technique('one', { path: 'a/../b' }), /^path: /],
     ['technique/t/1', technique('one', { files }), /relative path/],
   ] as const) {
-    assert.match(String(readDefinition(name, fromPlain(value))), problem);
+    assert.match(String(parsePolicyDefinition(name, fromPlain(value))), problem);
   }
 });

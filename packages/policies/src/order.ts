@@ -1,19 +1,30 @@
-import { type Definition, type Directive, type Rule, type Technique, withoutVersion } from './definitions.ts';
+import {
+  type Directive,
+  type PolicyDefinition,
+  type RuleDefinition,
+  stripTechniqueVersion,
+  type Technique,
+} from './definitions.ts';
 
 /**
  * A directive as applied by one rule. `id` is `RULE/DIRECTIVE`, and `directive` is undefined if the minion doesn't have
  * it.
  */
-export type Use = { id: string; rule: Rule; directiveId: string; directive: Directive | undefined };
-type Runnable = Use & { directive: Directive; technique: Technique };
+export type DirectiveUse = {
+  id: string;
+  rule: RuleDefinition;
+  directiveId: string;
+  directive: Directive | undefined;
+};
+type Runnable = DirectiveUse & { directive: Directive; technique: Technique };
 
 /** One run of a technique, or the reason why it cannot run. */
 export type Policy = {
   id: string;
   /** The first use determines the policy's position. */
-  uses: readonly Use[];
+  uses: readonly DirectiveUse[];
   /** The uses that this policy supersedes. */
-  discarded: readonly (Use & { reason: string })[];
+  discarded: readonly (DirectiveUse & { reason: string })[];
 } & ({ technique: Technique } | { error: string });
 
 /**
@@ -23,7 +34,7 @@ export type Policy = {
  * Each `error` and `reason` is part of the minion's pillar. Rewording one changes the policy digest, which reruns hooks
  * and refreshes the minion.
  */
-export function orderPolicies(definitions: readonly Definition[]): Policy[] {
+export function orderPolicies(definitions: readonly PolicyDefinition[]): Policy[] {
   const techniques = indexById(definitions.filter((definition) => definition.kind === 'technique'));
   const uses = listUses(definitions);
   const policies: Policy[] = [];
@@ -35,7 +46,7 @@ export function orderPolicies(definitions: readonly Definition[]): Policy[] {
     if (directive !== undefined && technique !== undefined) runnable.push({ ...use, directive, technique });
     else policies.push({ id: use.id, uses: [use], discarded: [], error: describeMissingDefinition(use) });
   }
-  for (const [id, group] of Map.groupBy(runnable, ({ technique }) => withoutVersion(technique.id))) {
+  for (const [id, group] of Map.groupBy(runnable, ({ technique }) => stripTechniqueVersion(technique.id))) {
     policies.push(...buildTechniquePolicies(id, group));
   }
   const byFirstUse = new Map(policies.map((policy) => [policy.uses[0]?.id, policy]));
@@ -43,7 +54,7 @@ export function orderPolicies(definitions: readonly Definition[]): Policy[] {
 }
 
 /** Sorts by rule name and then directive name, with IDs breaking ties. */
-function listUses(definitions: readonly Definition[]): Use[] {
+function listUses(definitions: readonly PolicyDefinition[]): DirectiveUse[] {
   const directives = indexById(definitions.filter((definition) => definition.kind === 'directive'));
   const rules = definitions
     .filter((definition) => definition.kind === 'rule')
@@ -111,7 +122,7 @@ function describePrecedence(
   return `${id} has the higher priority (${priority} against ${loser.priority}; 0 is the highest)`;
 }
 
-function describeMissingDefinition({ rule, directiveId, directive }: Use): string {
+function describeMissingDefinition({ rule, directiveId, directive }: DirectiveUse): string {
   return directive === undefined
     ? `the rule ${rule.id} names the directive ${directiveId}, which this minion does not have`
     : `the directive ${directiveId} names the technique ${directive.technique}, which is not loaded`;

@@ -1,16 +1,16 @@
 import type { ExplainedPolicies } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
-import { type Definition, readDefinition } from './definitions.ts';
-import { orderPolicies, type Use } from './order.ts';
+import { type PolicyDefinition, parsePolicyDefinition } from './definitions.ts';
+import { type DirectiveUse, orderPolicies } from './order.ts';
 
 /** Builds the `policies` section of an explanation, or returns undefined if it would be empty. */
 export function explainPolicies(
   keys: readonly { name: string; value: Value; is_secret: boolean }[],
 ): ExplainedPolicies | undefined {
-  const definitions: Definition[] = [];
+  const definitions: PolicyDefinition[] = [];
   const ignored: ExplainedPolicies['ignored'] = [];
   for (const { name, value, is_secret } of keys) {
-    const definition = readDefinition(name, value);
+    const definition = parsePolicyDefinition(name, value);
     if (definition === undefined) continue;
     if (is_secret) ignored.push({ name, reason: 'it is a secret' });
     else if (typeof definition === 'string') ignored.push({ name, reason: definition });
@@ -27,7 +27,7 @@ export function explainPolicies(
   return order.length + ignored.length === 0 ? undefined : { order, ignored };
 }
 
-function toUseView({ rule, directiveId, directive }: Use) {
+function toUseView({ rule, directiveId, directive }: DirectiveUse) {
   return {
     rule: rule.id,
     rule_name: rule.name,

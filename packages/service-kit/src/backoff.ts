@@ -14,14 +14,14 @@ export type Backoff = {
 };
 
 /** The standard jitter, which shortens a delay by up to a quarter. */
-export const JITTER = [0.75, 1] as const;
+export const STANDARD_JITTER = [0.75, 1] as const;
 
 /**
  * Returns the delay before the next attempt, in whole milliseconds.
  * @param failures the number of consecutive failures, starting at 1
  * @param random the position within the jitter range, from 0 to 1
  */
-export function backoffMs(failures: number, backoff: Backoff, random: number = Math.random()): number {
+export function computeBackoffMs(failures: number, backoff: Backoff, random: number = Math.random()): number {
   const { firstMs, maxMs = firstMs, factor = 2, jitter: [minJitter, maxJitter] = [1, 1] } = backoff;
   const baseDelayMs = Math.min(firstMs * factor ** Math.min(failures - 1, 64), maxMs);
   return Math.round(baseDelayMs * (minJitter + (maxJitter - minJitter) * random));

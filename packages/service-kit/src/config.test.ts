@@ -6,14 +6,14 @@ import { after, describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
 import { compatibilitySettings, optionalSetting, readConfig, secretSetting, setting } from './config.ts';
-import { milliseconds, oneOf, portNumber, trueOrFalse, urlOf } from './setting-parsers.ts';
+import { milliseconds, oneOf, portNumber, trueOrFalse, urlWithProtocol } from './setting-parsers.ts';
 
 const settings = {
   port: setting('HTTP_PORT', portNumber, { default: '8080', help: 'port' }),
   waitMs: setting('WAIT_MS', milliseconds(), { help: 'how long' }),
   mode: setting('MODE', oneOf(['a', 'b']), { default: 'a', help: 'mode' }),
   strict: optionalSetting('STRICT', trueOrFalse, { help: 'strict' }),
-  url: optionalSetting('URL', urlOf('nats:', 'tls:'), { help: 'where' }),
+  url: optionalSetting('URL', urlWithProtocol('nats:', 'tls:'), { help: 'where' }),
   password: secretSetting('PASSWORD', { help: 'password' }),
 };
 

@@ -1,11 +1,11 @@
-import { ColonnadeError, parseCompatibility, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity, parseCompatibility } from '@colonnade/contracts';
 import { createSecret, readPrivateText, type Secret } from './secret.ts';
-import { filePath, oneOf, type Parse, plainText, portNumber } from './setting-parsers.ts';
+import { filePath, oneOf, plainText, portNumber, type SettingParser } from './setting-parsers.ts';
 import { LOG_LEVELS } from './telemetry.ts';
 
 export type Setting<T> = {
   env: string;
-  parse: Parse<T>;
+  parse: SettingParser<T>;
   help: string;
   /** The default, written as it would be in the environment. Undefined if there is none. */
   fallback: string | undefined;
@@ -14,7 +14,7 @@ export type Setting<T> = {
 };
 
 export type Settings = Readonly<Record<string, Setting<unknown>>>;
-export type ConfigOf<S extends Settings> = {
+export type InferConfig<S extends Settings> = {
   readonly [K in keyof S]: S[K] extends Setting<infer T> ? T : never;
 };
 
@@ -23,7 +23,7 @@ type Env = Readonly<Record<string, string | undefined>>;
 /** Declares a setting that is required unless it has a default. */
 export function setting<T>(
   env: string,
-  parse: Parse<T>,
+  parse: SettingParser<T>,
   options: { help: string; default?: string },
 ): Setting<T> {
   return { env, parse, help: options.help, fallback: options.default, optional: false, secret: false };
@@ -31,7 +31,7 @@ export function setting<T>(
 
 export function optionalSetting<T>(
   env: string,
-  parse: Parse<T>,
+  parse: SettingParser<T>,
   options: { help: string },
 ): Setting<T | undefined> {
   return { env, parse, help: options.help, fallback: undefined, optional: true, secret: false };
@@ -50,7 +50,7 @@ export function optionalSecretSetting(env: string, options: { help: string }): S
  * Reads all settings from an environment, treating an empty variable as unset.
  * @throws ColonnadeError `misconfigured`, listing every problem
  */
-export function readConfig<S extends Settings>(settings: S, env: Env): ConfigOf<S> {
+export function readConfig<S extends Settings>(settings: S, env: Env): InferConfig<S> {
   const problems: string[] = [];
   const config: Record<string, unknown> = {};
   for (const [key, definition] of Object.entries(settings)) {
@@ -65,10 +65,10 @@ export function readConfig<S extends Settings>(settings: S, env: Env): ConfigOf<
   if (problems.length > 0) {
     throw new ColonnadeError(
       'misconfigured',
-      `the configuration has ${quantity(problems.length, 'fault')}:\n  ${problems.join('\n  ')}`,
+      `the configuration has ${formatQuantity(problems.length, 'fault')}:\n  ${problems.join('\n  ')}`,
     );
   }
-  return config as ConfigOf<S>;
+  return config as InferConfig<S>;
 }
 
 function readSetting(definition: Setting<unknown>, env: Env): unknown {

@@ -38,7 +38,7 @@ export async function acquireFileLock(
  * Returns the device and inode of the file at a path, which identify it uniquely as long as it is open.
  * @returns undefined if there is no file, or it cannot be examined
  */
-export function fileIdentity(file: string): string | undefined {
+export function getFileIdentity(file: string): string | undefined {
   try {
     const { dev, ino } = statSync(file, { bigint: true });
     return `${dev}:${ino}`;
@@ -48,7 +48,7 @@ export function fileIdentity(file: string): string | undefined {
 }
 
 /** A lock or similar claim that its holder can lose. Losing it is permanent, and aborts `lost`. */
-export type Hold = Disposable & {
+export type LockMonitor = Disposable & {
   /** Checks right now whether the claim is still held. */
   isHeld(): boolean;
   lost: AbortSignal;
@@ -56,7 +56,7 @@ export type Hold = Disposable & {
 };
 
 /** Calls `check` on every `isHeld` and four times a second, until the hold is disposed of. */
-export function watchHold(check: () => boolean): Hold {
+export function monitorLock(check: () => boolean): LockMonitor {
   const lost = new AbortController();
   const isHeld = () => {
     if (!lost.signal.aborted && !check()) lost.abort();
@@ -81,7 +81,7 @@ export function watchHold(check: () => boolean): Hold {
 function tryLock(file: string): FileLock | undefined {
   const database = lockDatabase(file);
   if (database === undefined) return undefined;
-  const identity = fileIdentity(file);
+  const identity = getFileIdentity(file);
   // If a second lock succeeds, the file was replaced after we opened it, and our lock is on the old file.
   const secondLock = identity === undefined ? undefined : lockDatabase(file);
   if (identity === undefined || secondLock !== undefined) {
@@ -89,7 +89,7 @@ function tryLock(file: string): FileLock | undefined {
     database.close();
     return undefined;
   }
-  return { isHeld: () => fileIdentity(file) === identity, [Symbol.dispose]: () => database.close() };
+  return { isHeld: () => getFileIdentity(file) === identity, [Symbol.dispose]: () => database.close() };
 }
 
 /** @returns undefined if someone else holds the lock */

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Verdict } from './fitness/rule.ts';
-import { shareRun, within } from './scheduling.ts';
+import type { FitnessVerdict } from './fitness/rule.ts';
+import { coalesceCalls, withTimeout } from './scheduling.ts';
 import type { Logger, Metrics } from './telemetry.ts';
 
 type CheckResult = { name: string; ok: boolean; reason?: string };
@@ -22,7 +22,7 @@ export type Health = {
   /** Permanently marks the service as not ready, because it is shutting down. */
   setDraining(): void;
   /** A process that stands down is not ready, even after its checks have begun to pass again. */
-  setFitness(verdict: Verdict): void;
+  setFitness(verdict: FitnessVerdict): void;
   isUnfit(): boolean;
 };
 
@@ -32,12 +32,12 @@ export function createHealth(): Health {
   const checks = new Map<string, () => Promise<void>>();
   const optional = new Set<string>();
   let draining = false;
-  let fitness: Verdict = { fault: undefined, standsDown: false };
+  let fitness: FitnessVerdict = { fault: undefined, standsDown: false };
   return {
     addCheck(name, check, options) {
       checks.set(
         name,
-        shareRun(async () => check()),
+        coalesceCalls(async () => check()),
       );
       if (options?.isOptional) optional.add(name);
     },
@@ -65,26 +65,26 @@ export function createHealth(): Health {
 async function runCheck(name: string, check: () => Promise<void>): Promise<CheckResult> {
   const createTimeoutError = () => new Error(`no answer within ${CHECK_TIMEOUT_MS} ms`);
   try {
-    await within(check(), CHECK_TIMEOUT_MS, createTimeoutError);
+    await withTimeout(check(), CHECK_TIMEOUT_MS, createTimeoutError);
     return { name, ok: true };
   } catch (error) {
     return { name, ok: false, reason: error instanceof Error ? error.message : 'failed' };
   }
 }
 
-export type OpsAnswer = {
+export type OpsResponse = {
   status: number;
   contentType: string;
   body: string;
   headers?: Record<string, string>;
 };
 /** An extra GET route on the ops server, such as the JWKS. */
-export type OpsRoute = { path: string; answer: () => Promise<OpsAnswer> | OpsAnswer };
+export type OpsRoute = { path: string; answer: () => Promise<OpsResponse> | OpsResponse };
 export type OpsServer = AsyncDisposable & { url: string };
 
 /** The three routes of every service: liveness, readiness and metrics. */
-export function opsRoutes(health: Health, metrics: Metrics): readonly OpsRoute[] {
-  const json = (status: number, body: object): OpsAnswer => ({
+export function createOpsRoutes(health: Health, metrics: Metrics): readonly OpsRoute[] {
+  const json = (status: number, body: object): OpsResponse => ({
     status,
     contentType: 'application/json',
     body: JSON.stringify(body),
@@ -118,7 +118,7 @@ export async function createOpsServer(options: {
   logger: Logger;
   extraRoutes?: readonly OpsRoute[];
 }): Promise<OpsServer> {
-  const routes = [...opsRoutes(options.health, options.metrics), ...(options.extraRoutes ?? [])];
+  const routes = [...createOpsRoutes(options.health, options.metrics), ...(options.extraRoutes ?? [])];
   const byPath = new Map(routes.map((route) => [route.path, route]));
   const server = createServer(
     { requestTimeout: 10_000, headersTimeout: 5000, maxHeaderSize: 16_384 },
@@ -163,7 +163,7 @@ async function handle(
   send(res, await route.answer());
 }
 
-function send(res: ServerResponse, response: OpsAnswer): void {
+function send(res: ServerResponse, response: OpsResponse): void {
   if (res.headersSent) return;
   res.writeHead(response.status, {
     'content-type': response.contentType,

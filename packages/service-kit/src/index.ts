@@ -1,7 +1,7 @@
 export {
   busSettings,
-  type ConfigOf,
   compatibilitySettings,
+  type InferConfig,
   logSettings,
   opsSettings,
   optionalSecretSetting,
@@ -12,37 +12,43 @@ export {
   secretSetting,
   setting,
 } from './config.ts';
-export { acquireFileLock, type FileLock, fileIdentity, type Hold, watchHold } from './file-lock.ts';
+export {
+  acquireFileLock,
+  type FileLock,
+  getFileIdentity,
+  type LockMonitor,
+  monitorLock,
+} from './file-lock.ts';
 export {
   createHealth,
+  createOpsRoutes,
   createOpsServer,
   type Health,
-  type OpsAnswer,
+  type OpsResponse,
   type OpsRoute,
   type OpsServer,
-  opsRoutes,
   type Readiness,
 } from './health.ts';
-export { type Running, runService } from './run-service.ts';
-export { pause, shareRun, untilAborted, within } from './scheduling.ts';
+export { type RunningService, runService } from './run-service.ts';
+export { coalesceCalls, pause, waitForAbort, withTimeout } from './scheduling.ts';
 export { createSecret, readPrivateFile, readPrivateText, type Secret } from './secret.ts';
 export {
   byteCount,
+  commaSeparated,
   filePath,
   hostAndPort,
-  listOf,
   milliseconds,
   networkAddress,
   oneOf,
-  type Parse,
   plainText,
   portNumber,
   positiveNumber,
+  type SettingParser,
   seconds,
   trueOrFalse,
-  urlOf,
+  urlWithProtocol,
   wholeNumber,
-  withRule,
+  withValidation,
 } from './setting-parsers.ts';
 export {
   createLogger,
@@ -51,5 +57,5 @@ export {
   type Logger,
   type LogLevel,
   type Metrics,
-  totalOf,
+  sumCounter,
 } from './telemetry.ts';

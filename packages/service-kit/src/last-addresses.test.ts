@@ -3,13 +3,13 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 import net from 'node:net';
 import { test } from 'node:test';
-import { type Lookup, useLastAddresses, withLastAddresses } from './last-addresses.ts';
+import { type DnsLookup, installDnsFallback, withDnsFallback } from './last-addresses.ts';
 
 test('uses the last known address when a lookup is slow, and the current one otherwise', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const pendingCallbacks: Parameters<Lookup>[2][] = [];
+  const pendingCallbacks: Parameters<DnsLookup>[2][] = [];
   const results: unknown[] = [];
-  const lookup = withLastAddresses((_name, _options, callback) => void pendingCallbacks.push(callback));
+  const lookup = withDnsFallback((_name, _options, callback) => void pendingCallbacks.push(callback));
   const resolveName = (name = 'b.test') =>
     lookup(name, {}, (error, address) => results.push(error?.message ?? address));
 
@@ -36,9 +36,9 @@ test('uses the last known address when a lookup is slow, and the current one oth
 
 test('forgets the address of a deleted name, even if the name server answers late', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const pendingCallbacks: Parameters<Lookup>[2][] = [];
+  const pendingCallbacks: Parameters<DnsLookup>[2][] = [];
   const results: unknown[] = [];
-  const lookup = withLastAddresses((_name, _options, callback) => void pendingCallbacks.push(callback));
+  const lookup = withDnsFallback((_name, _options, callback) => void pendingCallbacks.push(callback));
   const notFoundError = Object.assign(new Error('gone'), { code: 'ENOTFOUND' });
   for (const error of [null, notFoundError, notFoundError]) {
     lookup('b.test', {}, (failure, address) => results.push(failure?.code ?? address));
@@ -53,10 +53,10 @@ test('a socket reconnects while the name server hangs', async (t) => {
   await once(server, 'listening');
   const { port } = server.address() as net.AddressInfo;
   const nameServer = t.mock.method(dns, 'lookup', () => {});
-  const fakeLookup: Lookup = (_name, _options, callback) =>
+  const fakeLookup: DnsLookup = (_name, _options, callback) =>
     void setImmediate(callback, null, [{ address: '127.0.0.1', family: 4 }]);
   nameServer.mock.mockImplementationOnce(fakeLookup as () => void);
-  useLastAddresses();
+  installDnsFallback();
   for (let round = 0; round < 2; round++) await once(net.connect(port, 'b.test').resume(), 'end');
   assert.equal(nameServer.mock.callCount(), 2);
 });

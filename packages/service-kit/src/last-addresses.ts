@@ -2,7 +2,7 @@ import dns from 'node:dns';
 
 type LookupResult = [error: NodeJS.ErrnoException | null, ...found: unknown[]];
 type Callback = (...result: LookupResult) => void;
-export type Lookup = (name: string, options: unknown, callback: Callback) => void;
+export type DnsLookup = (name: string, options: unknown, callback: Callback) => void;
 
 /** Longer than a healthy name server needs, but shorter than any client's connection timeout. */
 const FALLBACK_DELAY_MS = 250;
@@ -14,7 +14,7 @@ const MAX_NAMES = 1000;
  * query per name at a time. Otherwise a hanging name server would add seconds to each lookup, and no client could
  * reconnect in time.
  */
-export function withLastAddresses(lookup: Lookup): Lookup {
+export function withDnsFallback(lookup: DnsLookup): DnsLookup {
   const cache = new Map<string, LookupResult>();
   const pendingLookups = new Map<string, Set<Callback>>();
   const startLookup = (key: string, name: string, options: unknown): Set<Callback> => {
@@ -45,8 +45,8 @@ export function withLastAddresses(lookup: Lookup): Lookup {
 }
 
 /** Patches `dns.lookup` for the whole process, because the NATS client doesn't accept a custom lookup function. */
-export function useLastAddresses(): void {
-  const lookup = withLastAddresses(dns.lookup as Lookup);
+export function installDnsFallback(): void {
+  const lookup = withDnsFallback(dns.lookup as DnsLookup);
   const withOptionalOptions = (name: string, ...rest: [Callback] | [unknown, Callback]): void =>
     rest.length === 1 ? lookup(name, {}, ...rest) : lookup(name, ...rest);
   Object.assign(dns, { lookup: withOptionalOptions });

@@ -26,23 +26,23 @@ export const PACKAGE_ROOT = path.join(import.meta.dirname, '..', '..', '..');
 export const IS_BUNDLED = typeof __dirname === 'string';
 
 /** The path of a program's bundle, relative to the package root. */
-export const bundleOf = (name: ProgramName): string => `lib/${name}.cjs`;
+export const getBundlePath = (name: ProgramName): string => `lib/${name}.cjs`;
 
 /**
  * Returns the file to pass to `node`. Code that runs from source starts source files, unless tests set
  * COLONNADE_TEST_BUNDLES.
  */
-export function programOf(name: ProgramName): string {
+export function getProgramPath(name: ProgramName): string {
   const wantsBundle = IS_BUNDLED || process.env.COLONNADE_TEST_BUNDLES !== undefined;
-  return path.join(PACKAGE_ROOT, wantsBundle ? bundleOf(name) : PROGRAMS[name]);
+  return path.join(PACKAGE_ROOT, wantsBundle ? getBundlePath(name) : PROGRAMS[name]);
 }
 
 /** Whether the full package is installed. The CLI is also distributed as a single file. */
-export const hasPackage = (): boolean => existsSync(programOf('pillar-api'));
+export const hasFullPackage = (): boolean => existsSync(getProgramPath('pillar-api'));
 
 /** @throws ColonnadeError `misconfigured` in the single-file CLI */
-export function requirePackage(feature: string): void {
-  if (hasPackage()) return;
+export function requireFullPackage(feature: string): void {
+  if (hasFullPackage()) return;
   throw new ColonnadeError(
     'misconfigured',
     `${feature} needs the whole npm package, but this is the single-file CLI: install colonnade-VERSION.tgz with npm`,

@@ -1,12 +1,12 @@
 /** An in-memory token bucket for each key. New buckets start full. */
 export type RateLimiter = {
   /** Takes `count` tokens, or none if the bucket has fewer. */
-  take(key: string, count?: number): RateDecision;
+  take(key: string, count?: number): RateLimitDecision;
   /** Whether the key has a bucket. */
   has(key: string): boolean;
 };
 
-export type RateDecision = {
+export type RateLimitDecision = {
   allowed: boolean;
   /** The bucket's capacity. */
   limit: number;
@@ -16,7 +16,7 @@ export type RateDecision = {
   resetMs: number;
 };
 
-export type Rate = ({ perSecond: number } | { perMinute: number }) & {
+export type RateLimit = ({ perSecond: number } | { perMinute: number }) & {
   /** The bucket's capacity. */
   burst: number;
 };
@@ -25,7 +25,10 @@ export type Rate = ({ perSecond: number } | { perMinute: number }) & {
 const MAX_KEYS = 10_000;
 
 /** @param nowMs a monotonic clock */
-export function createRateLimiter(rate: Rate, nowMs: () => number = () => performance.now()): RateLimiter {
+export function createRateLimiter(
+  rate: RateLimit,
+  nowMs: () => number = () => performance.now(),
+): RateLimiter {
   const { burst } = rate;
   const perMs = 'perSecond' in rate ? rate.perSecond / 1000 : rate.perMinute / 60_000;
   const buckets = new Map<string, { tokens: number; atMs: number }>();

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { OwnVitals } from '@colonnade/contracts';
+import type { ServiceVitals } from '@colonnade/contracts';
 import type { Health } from './health.ts';
-import { shareRun } from './scheduling.ts';
+import { coalesceCalls } from './scheduling.ts';
 
 const RECHECK_INTERVAL_MS = 2000;
 
@@ -11,10 +11,10 @@ const RECHECK_INTERVAL_MS = 2000;
  */
 export function withReadiness<Args extends unknown[]>(
   health: Pick<Health, 'ready'>,
-  read: (...args: Args) => Promise<OwnVitals>,
-): (...args: Args) => Promise<OwnVitals> {
+  read: (...args: Args) => Promise<ServiceVitals>,
+): (...args: Args) => Promise<ServiceVitals> {
   let failing: { check: string; reason: string; sinceMs: number }[] = [];
-  const pollUntilReady = shareRun(async () => {
+  const pollUntilReady = coalesceCalls(async () => {
     for (;;) {
       const { ok, checks } = await health.ready();
       const failed =

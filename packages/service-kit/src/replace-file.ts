@@ -3,7 +3,7 @@ import { closeSync, constants, fsyncSync, openSync, renameSync, rmSync, writeFil
 import { open, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
-export type ReplaceOptions = {
+export type ReplaceFileOptions = {
   /** The permissions of the new file, minus the umask. The draft is created with them too. */
   mode: number;
   /**
@@ -24,7 +24,7 @@ const FOLDER_OPEN_FLAGS = constants.O_RDONLY | constants.O_DIRECTORY;
 export async function replaceFile(
   file: string,
   content: string | Uint8Array | AsyncIterable<Uint8Array>,
-  { mode, draft = createDraftPath(file), sync = true }: ReplaceOptions,
+  { mode, draft = createDraftPath(file), sync = true }: ReplaceFileOptions,
 ): Promise<void> {
   try {
     // An old draft would keep its own mode and owner.
@@ -48,7 +48,7 @@ export async function replaceFile(
 export function replaceFileSync(
   file: string,
   content: string | Uint8Array,
-  { mode, draft = createDraftPath(file), sync = true }: ReplaceOptions,
+  { mode, draft = createDraftPath(file), sync = true }: ReplaceFileOptions,
 ): void {
   try {
     rmSync(draft, { force: true });

@@ -9,7 +9,8 @@ const BACKOFF = { firstMs: 250, maxMs: 5000 };
  * Kubernetes starts the services together with their servers, so the pods that `deploy` writes set this variable. They
  * wait until the servers are provisioned, for as long as their startup probes allow.
  */
-export const waitsForSetup = (env: NodeJS.ProcessEnv): boolean => env.COLONNADE_WAIT_FOR_SETUP === 'true';
+export const shouldWaitForSetup = (env: NodeJS.ProcessEnv): boolean =>
+  env.COLONNADE_WAIT_FOR_SETUP === 'true';
 
 /**
  * Keeps trying to start a service for two minutes while NATS or its store is unavailable. Logs each reason once.
@@ -30,7 +31,7 @@ export async function retryStart<T>(
     if (message !== lastMessage) logger.warn({ reason: message }, 'waiting to start');
     lastMessage = message;
   };
-  const isWaitingForSetup = waitsForSetup(env);
+  const isWaitingForSetup = shouldWaitForSetup(env);
   const timeoutMs = isWaitingForSetup ? Number.POSITIVE_INFINITY : RETRY_TIMEOUT_MS;
   const isTransient = (error: unknown): boolean =>
     error instanceof ColonnadeError &&

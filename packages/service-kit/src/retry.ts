@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Backoff, backoffMs } from './backoff.ts';
+import { type Backoff, computeBackoffMs } from './backoff.ts';
 
-export type Patience = {
+export type PollOptions = {
   /** Measured on the monotonic clock. There is always one attempt, but no pause that would end after this limit. */
   limitMs: number;
   /** The pause between attempts, which is fixed if it is a number of milliseconds. */
@@ -10,7 +10,7 @@ export type Patience = {
   signal?: AbortSignal | undefined;
 };
 
-export type RetryTerms = Patience & {
+export type RetryOptions = PollOptions & {
   /** By default, every error is worth another attempt. */
   isTransient?(error: unknown): boolean;
   /** Called after each transient error. */
@@ -23,7 +23,7 @@ export type RetryTerms = Patience & {
  * @throws the last error from `work`, if it is not transient or the time is up
  */
 export async function retry<T>(
-  options: RetryTerms,
+  options: RetryOptions,
   work: (remainingMs: number, failures: number) => Promise<T>,
 ): Promise<T> {
   const deadlineMs = performance.now() + options.limitMs;
@@ -42,7 +42,7 @@ export async function retry<T>(
  * Repeats `isDone` until it returns true.
  * @returns false if the time is up
  */
-export async function poll(options: Patience, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
+export async function poll(options: PollOptions, isDone: () => boolean | Promise<boolean>): Promise<boolean> {
   const deadlineMs = performance.now() + options.limitMs;
   for (let attempts = 1; !(await isDone()); attempts += 1)
     if (!(await pauseBeforeDeadline(deadlineMs, attempts, options))) return false;
@@ -52,9 +52,9 @@ export async function poll(options: Patience, isDone: () => boolean | Promise<bo
 async function pauseBeforeDeadline(
   deadlineMs: number,
   attempts: number,
-  { pause, signal }: Patience,
+  { pause, signal }: PollOptions,
 ): Promise<boolean> {
-  const pauseMs = typeof pause === 'number' ? pause : backoffMs(attempts, pause);
+  const pauseMs = typeof pause === 'number' ? pause : computeBackoffMs(attempts, pause);
   if (performance.now() + pauseMs >= deadlineMs) return false;
   await sleep(pauseMs, undefined, { signal });
   return true;

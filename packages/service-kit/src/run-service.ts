@@ -1,8 +1,8 @@
-import { ColonnadeError, warnOfCompatibility } from '@colonnade/contracts';
+import { ColonnadeError, warnIfInvalidCompatibility } from '@colonnade/contracts';
 import type { Settings } from './config.ts';
-import { useLastAddresses } from './last-addresses.ts';
-import { keepCopies } from './restart/copies.ts';
-import { needAtRestart, watchNeededFiles } from './restart/needed-files.ts';
+import { installDnsFallback } from './last-addresses.ts';
+import { trackFileCopies } from './restart/copies.ts';
+import { registerNeededFiles, watchNeededFiles } from './restart/needed-files.ts';
 import { listSettingFiles } from './restart/setting-files.ts';
 import { retryStart } from './retry-start.ts';
 import { createLogger, LOG_LEVELS, type Logger, type LogLevel, openLogDestination } from './telemetry.ts';
@@ -11,7 +11,7 @@ import { startTracing } from './tracing.ts';
 const FORCE_EXIT_MS = 10_000;
 
 /** A running service. The fields of `announce`, such as `url`, are added to the `ready` log line. */
-export type Running = AsyncDisposable & { announce?: Readonly<Record<string, unknown>> };
+export type RunningService = AsyncDisposable & { announce?: Readonly<Record<string, unknown>> };
 
 /**
  * Runs a service process: starts it, logs `ready`, waits for SIGTERM or SIGINT, then disposes of it and exits. The exit
@@ -24,7 +24,7 @@ export async function runService(options: {
   settings?: Settings;
   /** The file descriptor to log to. Defaults to 1, standard output. */
   logFd?: (env: NodeJS.ProcessEnv) => 1 | 2;
-  start: (env: NodeJS.ProcessEnv, logger: Logger) => Promise<Running>;
+  start: (env: NodeJS.ProcessEnv, logger: Logger) => Promise<RunningService>;
 }): Promise<void> {
   const logger = createLogger({
     service: options.name,
@@ -33,13 +33,13 @@ export async function runService(options: {
   });
   process.on('uncaughtException', (err) => exitWithError(logger, err, 'uncaught exception'));
   process.on('unhandledRejection', (err) => exitWithError(logger, err, 'unhandled rejection'));
-  useLastAddresses();
-  warnOfCompatibility(process.env.COMPATIBILITY, (message) => logger.warn({}, message));
+  installDnsFallback();
+  warnIfInvalidCompatibility(process.env.COMPATIBILITY, (message) => logger.warn({}, message));
   try {
     const stopRequested = waitForStopSignal();
     const tracing = await startTracing(options.name, logger);
     const running = await retryStart(() => options.start(process.env, logger), stopRequested, logger);
-    needAtRestart(keepCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
+    registerNeededFiles(trackFileCopies(() => listSettingFiles(options.settings ?? {}, process.env)));
     const fileWatcher = watchNeededFiles(logger);
     if (running !== undefined)
       logger.info({ ...running.announce, pid: process.pid, node: process.version }, 'ready');

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shareRun, within } from './scheduling.ts';
+import { coalesceCalls, withTimeout } from './scheduling.ts';
 
 test('concurrent callers share one run and its error, and a later caller starts a new run', async () => {
   let runs = 0;
-  const run = shareRun(async () => {
+  const run = coalesceCalls(async () => {
     runs += 1;
     if (runs === 1) throw new Error('first');
     return runs;
@@ -19,6 +19,6 @@ test('concurrent callers share one run and its error, and a later caller starts 
 
 test('within rejects when the time limit passes', async () => {
   const createTimeoutError = () => new Error('late');
-  assert.equal(await within(Promise.resolve(1), 10_000, createTimeoutError), 1);
-  await assert.rejects(within(new Promise(() => {}), 1, createTimeoutError), /late/u);
+  assert.equal(await withTimeout(Promise.resolve(1), 10_000, createTimeoutError), 1);
+  await assert.rejects(withTimeout(new Promise(() => {}), 1, createTimeoutError), /late/u);
 });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 
 /** Wraps a function so that calls made while it is running share that run's result. */
-export function shareRun<T>(work: () => Promise<T>): () => Promise<T> {
+export function coalesceCalls<T>(work: () => Promise<T>): () => Promise<T> {
   let running: Promise<T> | undefined;
   return () => {
     running ??= work().finally(() => {
@@ -15,7 +15,7 @@ export function shareRun<T>(work: () => Promise<T>): () => Promise<T> {
  * Waits up to `ms` milliseconds for a promise, then throws `createError()`. If the promise settles later, its result or error
  * is ignored.
  */
-export function within<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
+export function withTimeout<T>(promise: Promise<T>, ms: number, createError: () => Error): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(createError()), ms);
     void promise.then(resolve, reject).then(() => clearTimeout(timer));
@@ -40,6 +40,6 @@ export function pause(ms: number, signal: AbortSignal | undefined, { ref = true 
   });
 }
 
-export async function untilAborted(signal: AbortSignal): Promise<void> {
+export async function waitForAbort(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }

@@ -2,24 +2,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   byteCount,
+  commaSeparated,
   hostAndPort,
-  listOf,
   milliseconds,
   networkAddress,
   oneOf,
-  type Parse,
   plainText,
   positiveNumber,
-  urlOf,
+  type SettingParser,
+  urlWithProtocol,
   wholeNumber,
-  withRule,
+  withValidation,
 } from './setting-parsers.ts';
 
-const parseShortText = withRule(plainText, (text) => text.length < 3, 'is too long; set two characters');
+const parseShortText = withValidation(
+  plainText,
+  (text) => text.length < 3,
+  'is too long; set two characters',
+);
 
 const cases: readonly [
   what: string,
-  parse: Parse<unknown>,
+  parse: SettingParser<unknown>,
   good: [string, unknown][],
   bad: [string, RegExp][],
 ][] = [
@@ -60,7 +64,7 @@ const cases: readonly [
   ['a choice', oneOf(['on', 'off']), [['on', 'on']], [['ON', /set on, or off$/u]]],
   [
     'a URL',
-    urlOf('redis:', 'rediss:'),
+    urlWithProtocol('redis:', 'rediss:'),
     [['redis://h:1', 'redis://h:1']],
     [['http://h', /redis:\/\/ or rediss:\/\/$/u]],
   ],
@@ -98,7 +102,7 @@ const cases: readonly [
   ],
   [
     'a list',
-    listOf(wholeNumber(), { min: 1 }),
+    commaSeparated(wholeNumber(), { min: 1 }),
     [
       ['1', [1]],
       [' 1,, 2 ,', [1, 2]],

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
  * Parses the value of an environment variable.
  * @throws Error that says what is wrong and what to set. It never quotes the value, which could be a misplaced secret.
  */
-export type Parse<T> = (text: string) => T;
+export type SettingParser<T> = (text: string) => T;
 
 type Limits = { min?: number; max?: number };
 
@@ -13,7 +13,7 @@ export function wholeNumber({
   min = 0,
   max = 1_000_000_000,
   unit,
-}: Limits & { unit?: string } = {}): Parse<number> {
+}: Limits & { unit?: string } = {}): SettingParser<number> {
   const fix = `set a whole number${unit === undefined ? '' : ` of ${unit}`} from ${min} to ${max}`;
   return (text) => {
     if (!/^\d{1,16}$/u.test(text)) throw new Error(`is not a whole number; ${fix}`);
@@ -25,16 +25,16 @@ export function wholeNumber({
 }
 
 /** `max` defaults to one day. */
-export function milliseconds({ min = 0, max = 86_400_000 }: Limits = {}): Parse<number> {
+export function milliseconds({ min = 0, max = 86_400_000 }: Limits = {}): SettingParser<number> {
   return wholeNumber({ min, max, unit: 'milliseconds' });
 }
 
 /** `max` defaults to 366 days. */
-export function seconds({ min = 0, max = 366 * 86_400 }: Limits = {}): Parse<number> {
+export function seconds({ min = 0, max = 366 * 86_400 }: Limits = {}): SettingParser<number> {
   return wholeNumber({ min, max, unit: 'seconds' });
 }
 
-export function byteCount({ min = 0, max = Number.MAX_SAFE_INTEGER }: Limits = {}): Parse<number> {
+export function byteCount({ min = 0, max = Number.MAX_SAFE_INTEGER }: Limits = {}): SettingParser<number> {
   return wholeNumber({ min, max, unit: 'bytes' });
 }
 
@@ -42,25 +42,25 @@ export function byteCount({ min = 0, max = Number.MAX_SAFE_INTEGER }: Limits = {
 export const portNumber = wholeNumber({ max: 65_535 });
 
 /** Parses a number greater than 0 and less than a million, with up to three decimal places. */
-export const positiveNumber: Parse<number> = (text) => {
+export const positiveNumber: SettingParser<number> = (text) => {
   const value = /^\d{1,6}(\.\d{1,3})?$/u.test(text) ? Number(text) : 0;
   if (value <= 0) throw new Error('must be a number greater than 0, such as 10 or 0.5');
   return value;
 };
 
-export const plainText: Parse<string> = (text) => {
+export const plainText: SettingParser<string> = (text) => {
   if (/[\u0000-\u001f]/u.test(text)) throw new Error('contains a control character; remove it');
   return text;
 };
 
 /** The path of a file or folder, which need not exist yet. */
-export const filePath: Parse<string> = (text) => {
+export const filePath: SettingParser<string> = (text) => {
   if (text.includes('\0')) throw new Error('contains a NUL character; set a valid path');
   return text;
 };
 
 /** @param protocols in the form that `URL` uses, such as `https:` */
-export function urlOf(...protocols: readonly string[]): Parse<string> {
+export function urlWithProtocol(...protocols: readonly string[]): SettingParser<string> {
   return (text) => {
     const url = URL.canParse(text) ? new URL(text) : undefined;
     if (url !== undefined && protocols.includes(url.protocol)) return text;
@@ -70,9 +70,9 @@ export function urlOf(...protocols: readonly string[]): Parse<string> {
   };
 }
 
-export const trueOrFalse: Parse<boolean> = (text) => oneOf(['true', 'false'])(text) === 'true';
+export const trueOrFalse: SettingParser<boolean> = (text) => oneOf(['true', 'false'])(text) === 'true';
 
-export function oneOf<const T extends string>(choices: readonly T[]): Parse<T> {
+export function oneOf<const T extends string>(choices: readonly T[]): SettingParser<T> {
   return (text) => {
     const chosen = choices.find((choice) => choice === text);
     if (chosen === undefined) throw new Error(`is not one of the choices; set ${choices.join(', or ')}`);
@@ -81,7 +81,7 @@ export function oneOf<const T extends string>(choices: readonly T[]): Parse<T> {
 }
 
 /** An IP address, or a network such as `10.0.0.0/8`. Names are refused, because DNS could change what they mean. */
-export const networkAddress: Parse<string> = (text) => {
+export const networkAddress: SettingParser<string> = (text) => {
   const [address = '', bits = '0', ...rest] = text.split('/');
   const maxBits = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
   if (rest.length === 0 && /^\d{1,3}$/u.test(bits) && Number(bits) <= maxBits) return text;
@@ -91,14 +91,17 @@ export const networkAddress: Parse<string> = (text) => {
 };
 
 /** The address of a server, `host:port`. */
-export const hostAndPort: Parse<{ host: string; port: number }> = (text) => {
+export const hostAndPort: SettingParser<{ host: string; port: number }> = (text) => {
   const [, host, port] = /^([\w.-]+):(\d{1,5})$/u.exec(text) ?? [];
   if (host === undefined || port === undefined) throw new Error('is not a server address; use host:port');
   return { host, port: portNumber(port) };
 };
 
 /** Parses a comma-separated list of at least `min` items, trimming spaces and skipping empty items. */
-export function listOf<T>(parseItem: Parse<T>, { min = 0 } = {}): Parse<readonly T[]> {
+export function commaSeparated<T>(
+  parseItem: SettingParser<T>,
+  { min = 0 } = {},
+): SettingParser<readonly T[]> {
   return (text) => {
     const items = text.split(',').map((item) => item.trim());
     const nonEmptyItems = items.filter((item) => item !== '');
@@ -109,7 +112,11 @@ export function listOf<T>(parseItem: Parse<T>, { min = 0 } = {}): Parse<readonly
 }
 
 /** Adds a validation rule to `parse`. `message` should say what is wrong and what to set. */
-export function withRule<T>(parse: Parse<T>, isValid: (value: T) => boolean, message: string): Parse<T> {
+export function withValidation<T>(
+  parse: SettingParser<T>,
+  isValid: (value: T) => boolean,
+  message: string,
+): SettingParser<T> {
   return (text) => {
     const value = parse(text);
     if (!isValid(value)) throw new Error(message);

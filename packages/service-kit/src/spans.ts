@@ -11,7 +11,10 @@ export type SpanOptions = {
  * `traceparent` identifies the parent span in another process. If it is missing or malformed, the span starts a new
  * trace.
  */
-export type EntryOptions = SpanOptions & { traceparent: string | undefined; tracestate?: string | undefined };
+export type EntrySpanOptions = SpanOptions & {
+  traceparent: string | undefined;
+  tracestate?: string | undefined;
+};
 
 export type Span = {
   /** Runs `work` so that its spans, log lines and audit records belong to this span. */
@@ -22,7 +25,7 @@ export type Span = {
 
 /** The interface that `tracing.ts` implements with OpenTelemetry. */
 export type Tracer = {
-  start(name: string, options: SpanOptions | EntryOptions): Span;
+  start(name: string, options: SpanOptions | EntrySpanOptions): Span;
   current(): { traceId: string; context: TraceContext } | undefined;
   annotate(failure: string | undefined, attributes: Attributes): void;
 };
@@ -44,7 +47,7 @@ export function annotateSpan(failure: string | undefined, attributes: Attributes
 }
 
 /** Starts a span for work that enters this process. The caller must end it. Returns undefined while tracing is off. */
-export function startEntrySpan(name: string, options: EntryOptions): Span | undefined {
+export function startEntrySpan(name: string, options: EntrySpanOptions): Span | undefined {
   return tracer?.start(name, options);
 }
 
@@ -54,9 +57,9 @@ export function startEntrySpan(name: string, options: EntryOptions): Span | unde
  * @param getFailureCode extracts the error code from work that returns a failure instead of throwing
  * @throws whatever the work throws
  */
-export function inSpan<T>(
+export function withSpan<T>(
   name: string,
-  options: SpanOptions | EntryOptions,
+  options: SpanOptions | EntrySpanOptions,
   work: () => Promise<T>,
   getFailureCode?: (result: T) => string | undefined,
 ): Promise<T> {
@@ -75,11 +78,11 @@ export function inSpan<T>(
 }
 
 /** Returns the current trace ID as 32 hex digits, or undefined outside a span or while tracing is off. */
-export function currentTraceId(): string | undefined {
+export function getCurrentTraceId(): string | undefined {
   return tracer?.current()?.traceId;
 }
 
 /** Returns the current span's context for another process, or undefined outside a span or while tracing is off. */
-export function currentTrace(): TraceContext | undefined {
+export function getCurrentTrace(): TraceContext | undefined {
   return tracer?.current()?.context;
 }

@@ -2,7 +2,7 @@ import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { createFlows, type Flows, type Meters } from './flow.ts';
 import { addProcessMetrics } from './process-metrics.ts';
-import { currentTraceId } from './spans.ts';
+import { getCurrentTraceId } from './spans.ts';
 
 export type Logger = PinoLogger;
 export const LOG_LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'] as const;
@@ -38,7 +38,7 @@ export function createLogger(options: {
       base: { service: options.service },
       timestamp: pino.stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
-      mixin: () => ({ trace_id: currentTraceId() }),
+      mixin: () => ({ trace_id: getCurrentTraceId() }),
       redact: { paths, censor: '[redacted]' },
       serializers: { err: describeError },
     },
@@ -87,7 +87,7 @@ export type Metrics = Flows &
   };
 
 /** Adds up the series of a counter that have the given labels. */
-export async function totalOf<L extends string>(
+export async function sumCounter<L extends string>(
   counter: Counter<L>,
   labelFilter: Partial<Record<L, string>> = {},
 ): Promise<number> {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readTraceContext } from '@colonnade/contracts';
 import type * as OpenTelemetry from '@opentelemetry/api';
-import { type EntryOptions, setTracer, type Tracer } from './spans.ts';
+import { type EntrySpanOptions, setTracer, type Tracer } from './spans.ts';
 import type { Logger } from './telemetry.ts';
 import { createTracingWarner } from './tracing-warnings.ts';
 import { VERSION } from './version.ts';
@@ -57,7 +57,7 @@ function startWithVersion(sdk: { start(): void }): void {
 /** Parses the context directly. Our services always use the W3C format, whatever OTEL_PROPAGATORS selects. */
 function continueTrace(
   { ROOT_CONTEXT, createTraceState, trace }: typeof OpenTelemetry,
-  options: EntryOptions,
+  options: EntrySpanOptions,
 ) {
   const parent = readTraceContext(options);
   if (parent === undefined) return ROOT_CONTEXT;

@@ -4,7 +4,7 @@ import { readFile, statfs } from 'node:fs/promises';
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
-import type { OwnVitals, Vitals } from '@colonnade/contracts';
+import type { ServiceVitals, Vitals } from '@colonnade/contracts';
 
 /** A server that a service reaches over TLS. */
 export type TlsServer = {
@@ -17,7 +17,7 @@ export type TlsServer = {
 };
 
 /** The resources that a service depends on. An entry is undefined if its setting is unset. */
-export type Dependencies = {
+export type VitalsSources = {
   folders?: readonly (string | undefined)[];
   certificateFiles?: readonly (string | undefined)[];
   servers?: readonly TlsServer[];
@@ -35,7 +35,7 @@ const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
  * @returns a function that reads free disk space and certificate expiry dates. It lists the files that it can't
  * read, and never throws.
  */
-export function createVitalsReader(sources: Dependencies): () => Promise<OwnVitals> {
+export function createVitalsReader(sources: VitalsSources): () => Promise<ServiceVitals> {
   const { folders = [], certificateFiles = [], servers = [] } = sources;
   const serverCertificates = new Map<TlsServer, Certificate>();
   let lastProbe = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve<unknown>(undefined) };
@@ -146,7 +146,7 @@ function summarizeCertificate(
 }
 
 /** Parses a server list such as `tls://a:4222,b`. */
-export function listServers(name: string, addresses: string, defaultPort: number): TlsServer[] {
+export function parseTlsServers(name: string, addresses: string, defaultPort: number): TlsServer[] {
   return addresses.split(',').flatMap((address) => {
     const url = URL.parse(`tcp://${address.trim().replace(/^[\w+]+:\/\//u, '')}`);
     if (url === null) return [];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { makeAuthority } from '../../../test/support/certificates.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { checkCaFile, checkKeyPair } from './watch-files.ts';
@@ -12,7 +12,7 @@ test("an empty or truncated CA file is unusable, and so is a certificate with an
   skip,
 }, async () => {
   await using dir = await tempDir('watch-files');
-  const authority = await makeAuthority(dir.path, 'ours');
+  const authority = await createTestAuthority(dir.path, 'ours');
   const [first, second] = [await authority.issue('one'), await authority.issue('other')];
   checkCaFile(authority.certFile);
   checkKeyPair(first.certFile, first.keyFile);

@@ -32,7 +32,7 @@ export function watchFiles(flows: Flows | undefined, files: readonly WatchedFile
 export function checkCaFile(file: string): void {
   try {
     const pem = readFileSync(file, 'latin1');
-    if (pem !== validAuthorities.get(file)) checkAuthorities(pem);
+    if (pem !== validAuthorities.get(file)) assertValidCaBundle(pem);
     validAuthorities.set(file, pem);
   } catch (cause) {
     throw new ColonnadeError('misconfigured', `${file} is not a readable file of CA certificates`, { cause });
@@ -56,7 +56,7 @@ export function checkKeyPair(certFile: string, keyFile = certFile): void {
  * Node.js silently treats an invalid CA file as an empty list, and then trusts no server.
  * @throws Error
  */
-export function checkAuthorities(pem: string): void {
+export function assertValidCaBundle(pem: string): void {
   const beginMarkers = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/gu) ?? [];
   const blocks =
     pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----.*?-----END [A-Z0-9 ]*CERTIFICATE-----/gsu) ?? [];

@@ -7,11 +7,11 @@ import {
   type Job,
   type LeaseStore,
   logUnlessOutage,
-  runTogether,
+  runJobsTogether,
   startJob,
   startJobs,
 } from '../src/jobs/index.ts';
-import { untilAborted } from '../src/scheduling.ts';
+import { waitForAbort } from '../src/scheduling.ts';
 import { createMetrics } from '../src/telemetry.ts';
 
 /**
@@ -185,7 +185,7 @@ describe('a job', () => {
     const steps: string[] = [];
     const job = startObservedJob({
       async run({ signal }) {
-        await untilAborted(signal);
+        await waitForAbort(signal);
         await nextTurn();
         steps.push('round');
         signal.throwIfAborted();
@@ -221,7 +221,7 @@ describe('a lease', () => {
   test('stays with one job for many TTLs, and passes to the next as soon as that job stops', async (t) => {
     const advance = useFakeClock(t);
     const { lease } = createStore();
-    const job: Partial<Job> = { everyMs: 100, lease, run: ({ signal }) => untilAborted(signal) };
+    const job: Partial<Job> = { everyMs: 100, lease, run: ({ signal }) => waitForAbort(signal) };
     await using first = startObservedJob(job);
     await using second = startObservedJob(job);
     await advance(2000);
@@ -238,7 +238,7 @@ describe('a lease', () => {
       await using job = startObservedJob({
         everyMs: 100,
         lease,
-        run: ({ signal }) => untilAborted(signal).then(() => void aborted.push(Date.now())),
+        run: ({ signal }) => waitForAbort(signal).then(() => void aborted.push(Date.now())),
       });
       await advance(150);
       state.fault = fault;
@@ -287,7 +287,7 @@ describe('a table', () => {
   function createRecordingJob(steps: string[], name: string): Job {
     return {
       async run({ signal }) {
-        await untilAborted(signal);
+        await waitForAbort(signal);
         steps.push(`${name} aborted`);
         await nextTurn();
         steps.push(`${name} ended`);
@@ -313,9 +313,9 @@ describe('a table', () => {
   test('under runTogether throws the first failure after all jobs have stopped', async () => {
     const steps: string[] = [];
     const table = { a: createRecordingJob(steps, 'a'), broken: { run: fail } };
-    await assert.rejects(runTogether(table, new AbortController().signal), /broken/u);
+    await assert.rejects(runJobsTogether(table, new AbortController().signal), /broken/u);
     assert.deepEqual(steps, ['a aborted', 'a ended']);
-    await runTogether({ a: table.a }, AbortSignal.abort());
+    await runJobsTogether({ a: table.a }, AbortSignal.abort());
   });
 });
 

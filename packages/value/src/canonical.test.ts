@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { canonicalBytes, canonicalText } from './canonical.ts';
+import { stringifyCanonical, toCanonicalBytes } from './canonical.ts';
 import type { ValueErrorCode } from './errors.ts';
 import type { Value } from './value.ts';
 
@@ -83,27 +83,31 @@ const REFUSED: [name: string, x: unknown, code: ValueErrorCode][] = [
 describe('canonicalText', () => {
   for (const [value, text] of TEXTS) {
     test(`writes ${JSON.stringify(text)}`, () => {
-      assert.equal(canonicalText(value), text);
-      assert.deepEqual(Buffer.from(canonicalBytes(value)), Buffer.from(text, 'utf8'));
+      assert.equal(stringifyCanonical(value), text);
+      assert.deepEqual(Buffer.from(toCanonicalBytes(value)), Buffer.from(text, 'utf8'));
     });
   }
 
   for (const [name, input, code] of REFUSED) {
     test(`rejects ${name}`, () => {
-      assert.throws(() => canonicalText(input as Value), { name: 'ValueError', code, offset: undefined });
+      assert.throws(() => stringifyCanonical(input as Value), {
+        name: 'ValueError',
+        code,
+        offset: undefined,
+      });
     });
   }
 
   test('allows nesting up to the depth ceiling and no further', () => {
     let value: Value = [];
     for (let depth = 1; depth < 512; depth++) value = depth % 2 === 0 ? [value] : { a: value };
-    assert.ok(canonicalText(value).length > 512);
-    assert.throws(() => canonicalText([value]), { code: 'too_deep' });
+    assert.ok(stringifyCanonical(value).length > 512);
+    assert.throws(() => stringifyCanonical([value]), { code: 'too_deep' });
   });
 
   test("does not reorder the value's own keys", () => {
     const value = { b: 1n, a: 2n };
-    canonicalText(value);
+    stringifyCanonical(value);
     assert.deepEqual(Object.keys(value), ['b', 'a']);
   });
 });

@@ -1,6 +1,6 @@
-import { orderedText } from './canonical.ts';
+import { stringifyOrdered } from './canonical.ts';
 import { escapeInvisible } from './invisible.ts';
-import type { Omission, Respelling } from './typed.ts';
+import type { Respelling, YamlOmission } from './typed.ts';
 import type { Value } from './value.ts';
 
 export const VALUE_TYPES = ['text', 'number', 'boolean', 'null', 'list', 'mapping'] as const;
@@ -8,7 +8,7 @@ export type ValueType = (typeof VALUE_TYPES)[number];
 
 const OUTER_WHITESPACE = /^[^\S\r\ufeff]|[^\S\ufeff]$/u;
 
-export function typeOfValue(value: Value): ValueType {
+export function getValueType(value: Value): ValueType {
   if (value === null) return 'null';
   if (typeof value === 'object') return Array.isArray(value) ? 'list' : 'mapping';
   if (typeof value === 'string') return 'text';
@@ -16,7 +16,7 @@ export function typeOfValue(value: Value): ValueType {
 }
 
 /** Names a type for use in a sentence: `text`, `a mapping`. */
-export function nameType(type: ValueType): string {
+export function describeValueType(type: ValueType): string {
   return type === 'text' || type === 'null' ? type : `a ${type}`;
 }
 
@@ -24,7 +24,7 @@ export function nameType(type: ValueType): string {
 export function describeValue(value: Value): string {
   if (typeof value === 'string') return describeText(value);
   if (Array.isArray(value)) return `list, ${pluralize(value.length, 'item')}`;
-  if (typeof value !== 'object' || value === null) return typeOfValue(value);
+  if (typeof value !== 'object' || value === null) return getValueType(value);
   return `mapping, ${pluralize(Object.keys(value).length, 'key')}`;
 }
 
@@ -67,13 +67,13 @@ export function describeRespelling(
 ): string {
   const subject = isSecret === 'perhaps' ? `the unquoted value in column ${column}` : 'an unquoted value';
   const problem = isSecret
-    ? `${subject} becomes ${nameType(typeOfValue(value))} that is spelled differently`
-    : `${written} becomes ${orderedText(value)}`;
+    ? `${subject} becomes ${describeValueType(getValueType(value))} that is spelled differently`
+    : `${written} becomes ${stringifyOrdered(value)}`;
   return `${problem}; to keep it as text, quote it`;
 }
 
 /** Describes what YAML may have dropped from a secret, without revealing it. */
-export function describeOmission({ kind }: Omission): string {
+export function describeOmission({ kind }: YamlOmission): string {
   const problem = {
     empty: 'a field of the secret is empty or only a comment, and becomes null',
     comment: 'a comment after an unquoted value is left out of the secret',

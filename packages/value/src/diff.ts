@@ -1,11 +1,11 @@
 import { diffArrays } from 'diff';
-import { orderedText } from './canonical.ts';
-import { entriesOf, valuesIdentical } from './order.ts';
-import type { Step } from './outline/paths.ts';
+import { stringifyOrdered } from './canonical.ts';
+import { orderedEntries, valuesIdentical } from './order.ts';
+import type { PathStep } from './outline/paths.ts';
 import { isMapping, type Value } from './value.ts';
 
 /** A difference at one path. An addition has no `before`, and a removal has no `after`. */
-export type Difference = { steps: readonly Step[]; before?: Value; after?: Value };
+export type ValueDifference = { steps: readonly PathStep[]; before?: Value; after?: Value };
 export type IsLeaf = (value: Value) => boolean;
 
 /** Finding the common subsequence takes quadratic time. Beyond this many edits, lists are compared by position. */
@@ -20,15 +20,15 @@ export function* findDifferences(
   before: Value,
   after: Value,
   isLeaf: IsLeaf,
-  steps: readonly Step[] = [],
-): Generator<Difference> {
+  steps: readonly PathStep[] = [],
+): Generator<ValueDifference> {
   if (valuesIdentical(before, after)) return;
   if (Array.isArray(before) && Array.isArray(after)) return yield* compareLists(before, after, isLeaf, steps);
   if (!isMapping(before) || !isMapping(after) || isLeaf(before) || isLeaf(after)) {
     yield { steps, before, after };
     return;
   }
-  const [left, right] = [new Map(entriesOf(before)), new Map(entriesOf(after))];
+  const [left, right] = [new Map(orderedEntries(before)), new Map(orderedEntries(after))];
   for (const [key, value] of left) {
     const other = right.get(key);
     if (other === undefined) yield { steps: [...steps, key], before: value };
@@ -47,16 +47,16 @@ function* compareLists(
   before: Value[],
   after: Value[],
   isLeaf: IsLeaf,
-  steps: readonly Step[],
-): Generator<Difference> {
+  steps: readonly PathStep[],
+): Generator<ValueDifference> {
   const changes =
-    diffArrays(before.map(orderedText), after.map(orderedText), { maxEditLength: MAX_EDITS }) ?? [];
+    diffArrays(before.map(stringifyOrdered), after.map(stringifyOrdered), { maxEditLength: MAX_EDITS }) ?? [];
   let [i, j] = [0, 0];
   /**
    * Reports the items up to these indexes as different. Items that pair up count as changed, and the rest as added or
    * removed.
    */
-  function* differUpTo(endBefore: number, endAfter: number): Generator<Difference> {
+  function* differUpTo(endBefore: number, endAfter: number): Generator<ValueDifference> {
     for (; i < endBefore && j < endAfter; i++, j++)
       yield* findDifferences(before[i] as Value, after[j] as Value, isLeaf, [...steps, j]);
     for (; i < endBefore; i++) yield { steps: [...steps, i], before: before[i] as Value };

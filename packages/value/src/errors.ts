@@ -12,7 +12,7 @@ export type ValueErrorCode =
   | 'number_range'
   | 'not_a_value';
 
-export interface Position {
+export interface TextPosition {
   /** The offset in UTF-16 units, which is an index into the JavaScript string. */
   readonly offset: number;
   /** Starts at 1. Lines end with LF, CR or CRLF. */
@@ -32,7 +32,7 @@ export class ValueError extends Error {
   readonly line: number | undefined;
   readonly column: number | undefined;
 
-  constructor(code: ValueErrorCode, reason: string, position?: Position) {
+  constructor(code: ValueErrorCode, reason: string, position?: TextPosition) {
     super(position ? `${reason} (line ${position.line}, column ${position.column})` : reason);
     this.code = code;
     this.offset = position?.offset;
@@ -42,7 +42,12 @@ export class ValueError extends Error {
 }
 
 /** Builds the error for an offset in the text. The line and column are computed only here, off the fast path. */
-export function errorAt(code: ValueErrorCode, reason: string, text: string, offset: number): ValueError {
+export function createValueErrorAt(
+  code: ValueErrorCode,
+  reason: string,
+  text: string,
+  offset: number,
+): ValueError {
   const before = text.slice(0, offset).split(/\r\n|\r|\n/);
   const column = [...(before.at(-1) ?? '')].length + 1;
   return new ValueError(code, reason, { offset, line: before.length, column });

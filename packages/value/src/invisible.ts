@@ -22,15 +22,15 @@ export function escapeCharacter(character: string): string {
  * Formats a name unambiguously: invisible characters are escaped, and a name with a leading or trailing space is
  * quoted.
  */
-export function showName(name: string): string {
+export function formatName(name: string): string {
   const escaped = escapeInvisible(name);
   return escaped === escaped.trim() ? escaped : `"${escaped}"`;
 }
 
 /** Explains why a name could be mistaken for another, or returns undefined if it couldn't. */
-export function warnAboutName(name: string): string | undefined {
-  if (showName(name) === name) return undefined;
+export function getNameWarning(name: string): string | undefined {
+  if (formatName(name) === name) return undefined;
   const problem =
     escapeInvisible(name) === name ? 'begins or ends with a space' : 'contains an invisible character';
-  return `the name ${showName(name)} ${problem}`;
+  return `the name ${formatName(name)} ${problem}`;
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ValueError, type ValueErrorCode } from './errors.ts';
 import { parseValue } from './parse.ts';
-import type { Limits } from './value.ts';
+import type { ValueLimits } from './value.ts';
 
 /** An input, the expected error code, and the expected offset, line and column. */
 type ErrorCase = [text: string, code: ValueErrorCode, offset: number, line: number, column: number];
@@ -150,7 +150,7 @@ describe('parseValue', () => {
     assert.equal(value.a, undefined);
   });
 
-  const limits: [text: string, limits: Limits, code: ValueErrorCode | undefined][] = [
+  const limits: [text: string, limits: ValueLimits, code: ValueErrorCode | undefined][] = [
     ['[[1]]', { maxDepth: 2 }, undefined],
     ['[[[]]]', { maxDepth: 2 }, 'too_deep'],
     ['1', { maxDepth: 0 }, undefined],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { canonicalText } from './canonical.ts';
+import { stringifyCanonical } from './canonical.ts';
 import { parseValue } from './parse.ts';
 import { fromPlain, toPlain } from './plain.ts';
 import { type Value, valuesEqual } from './value.ts';
@@ -18,7 +18,7 @@ describe('fromPlain', () => {
     [JSON.parse('{"__proto__":1}'), '{"__proto__":1}'],
   ];
   for (const [input, text] of cases) {
-    test(`produces ${text}`, () => assert.equal(canonicalText(fromPlain(input)), text));
+    test(`produces ${text}`, () => assert.equal(stringifyCanonical(fromPlain(input)), text));
   }
 
   const refused: unknown[] = [undefined, { a: undefined }, new Array(2), Number.NaN, 2n ** 63n, '\ud800'];

@@ -1,18 +1,18 @@
-import { errorAt, ValueError } from './errors.ts';
-import type { Limits } from './value.ts';
+import { createValueErrorAt, ValueError } from './errors.ts';
+import type { ValueLimits } from './value.ts';
 
 /**
  * Decodes input and checks that it is within `maxBytes`, is strict UTF-8 and has no lone surrogates. A byte order mark
  * is kept so that the parser can reject it. Throws `ValueError`: `too_large`, `invalid_utf8` or `lone_surrogate`.
  */
-export function readText(input: string | Uint8Array, limits: Limits | undefined): string {
+export function decodeInput(input: string | Uint8Array, limits: ValueLimits | undefined): string {
   const maxBytes = limits?.maxBytes ?? Number.POSITIVE_INFINITY;
   if (exceedsMaxBytes(input, maxBytes)) {
     throw new ValueError('too_large', `the text is larger than ${maxBytes} bytes`);
   }
   if (typeof input !== 'string') return decodeUtf8(input);
   if (!input.isWellFormed()) {
-    throw errorAt('lone_surrogate', 'a lone surrogate', input, findLoneSurrogate(input));
+    throw createValueErrorAt('lone_surrogate', 'a lone surrogate', input, findLoneSurrogate(input));
   }
   return input;
 }
@@ -34,9 +34,10 @@ function decodeUtf8(bytes: Uint8Array): string {
   try {
     return sharedDecoder.decode(bytes);
   } catch {
-    if (isUtf16(bytes)) throw errorAt('invalid_utf8', 'the text is UTF-16; save it as UTF-8', '', 0);
+    if (isUtf16(bytes))
+      throw createValueErrorAt('invalid_utf8', 'the text is UTF-16; save it as UTF-8', '', 0);
     const valid = findValidPrefix(bytes);
-    throw errorAt('invalid_utf8', 'not valid UTF-8', valid, valid.length);
+    throw createValueErrorAt('invalid_utf8', 'not valid UTF-8', valid, valid.length);
   }
 }
 

@@ -1,30 +1,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeRespelling, describeValue } from './describe.ts';
-import { warnAboutName } from './invisible.ts';
+import { getNameWarning } from './invisible.ts';
 import { parseValue } from './parse.ts';
-import { asJson, asJsonOrText, asText, type Format, readTyped } from './typed.ts';
+import { asJson, asJsonOrText, asText, type InputFormat, parseUserInput } from './typed.ts';
 import { asYaml } from './yaml-read.ts';
 import { valueToYaml } from './yaml-write.ts';
 
-const listRespellings = (text: string, format: Format) =>
-  readTyped(text, format).respellings.map(({ line, written }) => `${line} ${written}`);
+const listRespellings = (text: string, format: InputFormat) =>
+  parseUserInput(text, format).respellings.map(({ line, written }) => `${line} ${written}`);
 
 test('keeps multiline text byte for byte, and strips the line ending from a single line', () => {
   for (const format of [asText, asJsonOrText]) {
     for (const text of ['a\nb\n', 'a\r\nb\r\n', 'a\n\n', '\ufeffa\r\nb', ' a '])
-      assert.equal(readTyped(Buffer.from(text), format).value, text);
+      assert.equal(parseUserInput(Buffer.from(text), format).value, text);
     for (const text of ['a\n', 'a\r\n', '\ufeffa'])
-      assert.equal(readTyped(Buffer.from(text), format).value, 'a');
+      assert.equal(parseUserInput(Buffer.from(text), format).value, 'a');
   }
 });
 
 test('blank input is empty, but an explicit empty value is not', () => {
   for (const text of ['', '\n', ' \r\n\n'])
-    for (const format of [asText, asJsonOrText, asYaml]) assert.ok(readTyped(text, format).isEmpty);
-  assert.ok(readTyped('# later\n---\n', asYaml).isEmpty);
+    for (const format of [asText, asJsonOrText, asYaml]) assert.ok(parseUserInput(text, format).isEmpty);
+  assert.ok(parseUserInput('# later\n---\n', asYaml).isEmpty);
   for (const text of ['""', 'null', '{}'])
-    for (const format of [asJsonOrText, asYaml]) assert.ok(!readTyped(text, format).isEmpty);
+    for (const format of [asJsonOrText, asYaml]) assert.ok(!parseUserInput(text, format).isEmpty);
 });
 
 test('reports each respelled scalar with its line', () => {
@@ -36,7 +36,7 @@ test('reports each respelled scalar with its line', () => {
   const yaml = 'a: 0012_345\nb: ["1.10", 1.10, True, ~, 5]\nc: no\nd: 1:30';
   assert.deepEqual(listRespellings(yaml, asYaml), ['1 0012_345', '2 1.10', '3 no', '4 1:30']);
   assert.deepEqual(listRespellings(valueToYaml([1e20, 1.5e-9, 1, -0, 5n, 'no']), asYaml), []);
-  const [pin] = readTyped(yaml, asYaml).respellings;
+  const [pin] = parseUserInput(yaml, asYaml).respellings;
   assert.ok(pin);
   assert.match(describeRespelling(pin, false), /^0012_345 becomes 12345;/u);
   assert.doesNotMatch(describeRespelling(pin, true), /\d/u);
@@ -76,7 +76,7 @@ test('reports each line where YAML may have truncated a password', () => {
     'k: # note',
     '  l: null',
   ];
-  const { omissions = [] } = readTyped([...truncatedLines, ...intactLines].join('\n'), asYaml);
+  const { omissions = [] } = parseUserInput([...truncatedLines, ...intactLines].join('\n'), asYaml);
   assert.deepEqual(
     omissions.map(({ line, kind }) => `${line} ${kind}`),
     ['1 empty', '2 comment', '3 anchor', '4 empty', '5 empty'],
@@ -84,14 +84,14 @@ test('reports each line where YAML may have truncated a password', () => {
 });
 
 test('flags a name that could be mistaken for another', () => {
-  assert.equal(warnAboutName('pad '), 'the name "pad " begins or ends with a space');
-  assert.equal(warnAboutName('a\u200bb'), 'the name a\\u200bb contains an invisible character');
-  assert.equal(warnAboutName('größe 1'), undefined);
+  assert.equal(getNameWarning('pad '), 'the name "pad " begins or ends with a space');
+  assert.equal(getNameWarning('a\u200bb'), 'the name a\\u200bb contains an invisible character');
+  assert.equal(getNameWarning('größe 1'), undefined);
 });
 
 test('explains common mistakes in handwritten files', () => {
   assert.throws(() => parseValue('[ // note\n1]'), /JSON has no comments \(line 1, column 3\)/u);
   assert.throws(() => parseValue('[1,\n]'), /a comma before the closing bracket \(line 1, column 3\)/u);
-  assert.throws(() => readTyped('a: 1\rb: 2', asYaml), /ends with CR alone/u);
-  assert.throws(() => readTyped(Buffer.from('\ufeffa', 'utf16le'), asText), /is UTF-16/u);
+  assert.throws(() => parseUserInput('a: 1\rb: 2', asYaml), /ends with CR alone/u);
+  assert.throws(() => parseUserInput(Buffer.from('\ufeffa', 'utf16le'), asText), /is UTF-16/u);
 });

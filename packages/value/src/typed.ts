@@ -1,8 +1,8 @@
-import { orderedText } from './canonical.ts';
+import { stringifyOrdered } from './canonical.ts';
 import { ValueError } from './errors.ts';
 import { parseValue } from './parse.ts';
-import { readText } from './text.ts';
-import type { Limits, Value } from './value.ts';
+import { decodeInput } from './text.ts';
+import type { Value, ValueLimits } from './value.ts';
 
 /**
  * A scalar that is stored differently from how it was written, such as `1.10` becoming `1.1`. Its fields may contain a
@@ -20,42 +20,50 @@ export type Respelling = {
 };
 
 /** A place where YAML may have mistaken part of a password for syntax. */
-export type Omission = Pick<Respelling, 'line' | 'path'> & { kind: 'empty' | 'comment' | 'anchor' };
+export type YamlOmission = Pick<Respelling, 'line' | 'path'> & { kind: 'empty' | 'comment' | 'anchor' };
 
 /** The result of parsing user input. */
-export type Typed = {
+export type ParsedInput = {
   value: Value;
   respellings: readonly Respelling[];
   /** Set only for YAML. Omissions are normal in a plain value, so only those in a secret get a warning. */
-  omissions?: readonly Omission[];
+  omissions?: readonly YamlOmission[];
   /** True if the input is only whitespace or YAML comments. */
   isEmpty: boolean;
 };
 
 /** A parser for input. Formats are functions so that the browser bundle includes only those it uses. */
-export type Format = (text: string, limits?: Limits) => Typed;
+export type InputFormat = (text: string, limits?: ValueLimits) => ParsedInput;
 
 /**
  * Parses a value that a user supplied in an option, pipe, file, cell or form field.
  * @throws ValueError with the position of the error
  */
-export function readTyped(input: string | Uint8Array, format: Format, limits?: Limits): Typed {
-  return format(readText(input, limits), limits);
+export function parseUserInput(
+  input: string | Uint8Array,
+  format: InputFormat,
+  limits?: ValueLimits,
+): ParsedInput {
+  return format(decodeInput(input, limits), limits);
 }
 
 /** Reads the input as a string, byte for byte. */
-export const asExactText: Format = (text) => ({ value: text, respellings: [], isEmpty: text.trim() === '' });
+export const asExactText: InputFormat = (text) => ({
+  value: text,
+  respellings: [],
+  isEmpty: text.trim() === '',
+});
 
 /**
  * Reads the input as a string. Multiline input is kept byte for byte, but a single line loses the line ending and byte
  * order mark that editors and `echo` add.
  */
-export const asText: Format = (text) =>
+export const asText: InputFormat = (text) =>
   asExactText(/\n./su.test(text) ? text : text.replace(/^\ufeff|\r?\n$/gu, ''));
 
 const STRING_NUMBER_OR_LINE_END = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*|\r\n?|\n/gu;
 
-export const asJson: Format = (text, limits) => {
+export const asJson: InputFormat = (text, limits) => {
   const value = parseValue(text, limits);
   const respellings: Respelling[] = [];
   let line = 1;
@@ -67,7 +75,7 @@ export const asJson: Format = (text, limits) => {
       lineStart = index + written.length;
     } else if (!/^(?:0|-?[1-9]\d*)$/u.test(written)) {
       const number = parseValue(written);
-      if (orderedText(number) !== written)
+      if (stringifyOrdered(number) !== written)
         respellings.push({ line, column: index - lineStart + 1, written, value: number });
     }
   }
@@ -75,7 +83,8 @@ export const asJson: Format = (text, limits) => {
 };
 
 /** Reads the input as JSON, or as a string if it is clearly not JSON. */
-export const asJsonOrText: Format = (text, limits) => (isPlainText(text) ? asText : asJson)(text, limits);
+export const asJsonOrText: InputFormat = (text, limits) =>
+  (isPlainText(text) ? asText : asJson)(text, limits);
 
 /**
  * Whether the input is clearly not meant as JSON. Input that starts like a JSON object, list or string counts as JSON
@@ -92,7 +101,7 @@ export function isPlainText(text: string): boolean {
 }
 
 /** Parses JSON, returning undefined if it is invalid. */
-export function tryJson(text: string): Typed | undefined {
+export function tryParseJson(text: string): ParsedInput | undefined {
   try {
     return asJson(text);
   } catch (error) {

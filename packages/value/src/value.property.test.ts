@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fc } from '../../../test/support/property.ts';
 import { arbitraryValue } from '../test/arbitrary-value.ts';
-import { canonicalBytes, canonicalText } from './canonical.ts';
+import { stringifyCanonical, toCanonicalBytes } from './canonical.ts';
 import { ValueError } from './errors.ts';
 import { parseValue } from './parse.ts';
 import { isValue, type Value, valuesEqual } from './value.ts';
@@ -21,8 +21,8 @@ test('every generated value is valid', () => {
 test('parse(canonical(v)) is v, from text and from bytes', () => {
   fc.assert(
     fc.property(arbitraryValue(), (value) => {
-      assert.ok(valuesEqual(parseValue(canonicalText(value)), value));
-      assert.ok(valuesEqual(parseValue(canonicalBytes(value)), value));
+      assert.ok(valuesEqual(parseValue(stringifyCanonical(value)), value));
+      assert.ok(valuesEqual(parseValue(toCanonicalBytes(value)), value));
     }),
     RUNS,
   );
@@ -31,8 +31,8 @@ test('parse(canonical(v)) is v, from text and from bytes', () => {
 test('canonical(parse(canonical(v))) is canonical(v)', () => {
   fc.assert(
     fc.property(arbitraryValue(), (value) => {
-      const text = canonicalText(value);
-      assert.equal(canonicalText(parseValue(text)), text);
+      const text = stringifyCanonical(value);
+      assert.equal(stringifyCanonical(parseValue(text)), text);
     }),
     RUNS,
   );
@@ -41,7 +41,7 @@ test('canonical(parse(canonical(v))) is canonical(v)', () => {
 test('two values are equal exactly when their canonical texts are', () => {
   fc.assert(
     fc.property(arbitraryValue(1), arbitraryValue(1), (a, b) => {
-      assert.equal(valuesEqual(a, b), canonicalText(a) === canonicalText(b));
+      assert.equal(valuesEqual(a, b), stringifyCanonical(a) === stringifyCanonical(b));
     }),
     { numRuns: 3000 },
   );
@@ -59,7 +59,7 @@ test('every value round-trips through YAML', () => {
 test('corrupted input either parses or is rejected with a position inside it', () => {
   const corruptedJson = fc
     .tuple(
-      arbitraryValue().map(canonicalText),
+      arbitraryValue().map(stringifyCanonical),
       fc.nat(),
       fc.nat({ max: 3 }),
       fc.string({ unit: 'binary', maxLength: 2 }),
@@ -86,5 +86,5 @@ function checkRefusalOrValue(text: string): void {
     return;
   }
   assert.doesNotThrow(() => JSON.parse(text));
-  assert.equal(canonicalText(parseValue(canonicalText(value))), canonicalText(value));
+  assert.equal(stringifyCanonical(parseValue(stringifyCanonical(value))), stringifyCanonical(value));
 }

@@ -9,7 +9,7 @@ export type Value = null | boolean | bigint | number | string | Value[] | ValueO
 
 export type ValueObject = { [key: string]: Value };
 
-export interface Limits {
+export interface ValueLimits {
   /**
    * The maximum nesting of arrays and objects. Defaults to 64 and is capped at {@link DEPTH_CEILING}. A scalar has
    * depth 0, and `[]` has depth 1.
@@ -36,7 +36,7 @@ export function fitsInt64(integer: bigint): boolean {
   return integer >= INT64_MIN && integer <= INT64_MAX;
 }
 
-export function depthLimit(limits: Limits | undefined): number {
+export function getDepthLimit(limits: ValueLimits | undefined): number {
   return Math.min(limits?.maxDepth ?? DEFAULT_DEPTH, DEPTH_CEILING);
 }
 
@@ -44,7 +44,7 @@ export function depthLimit(limits: Limits | undefined): number {
  * Creates an object without a prototype. `Object.create(null)` is avoided because V8 makes it a hash table from the
  * start, which is larger and about ten times slower to enumerate.
  */
-export function emptyObject(): ValueObject {
+export function createEmptyObject(): ValueObject {
   return Object.setPrototypeOf({}, null) as ValueObject;
 }
 
@@ -79,7 +79,7 @@ export function checkKeys(object: object): string[] {
 }
 
 /** Builds the error for an unsupported JavaScript type. It names the type, never the content. */
-export function notAValue(input: unknown): ValueError {
+export function createNotAValueError(input: unknown): ValueError {
   return new ValueError('not_a_value', `${typeof input} is not a value`);
 }
 
@@ -89,12 +89,12 @@ export function checkDepth(depth: number, maxDepth: number): void {
 }
 
 /** Throws `ValueError` unless `input` is a value that can be serialized and read back unchanged. */
-export function checkValue(input: unknown, limits?: Limits): asserts input is Value {
-  check(input, 0, depthLimit(limits));
+export function checkValue(input: unknown, limits?: ValueLimits): asserts input is Value {
+  check(input, 0, getDepthLimit(limits));
 }
 
 /** Whether {@link checkValue} accepts `input`. */
-export function isValue(input: unknown, limits?: Limits): input is Value {
+export function isValue(input: unknown, limits?: ValueLimits): input is Value {
   try {
     checkValue(input, limits);
     return true;
@@ -121,7 +121,7 @@ function check(input: unknown, depth: number, maxDepth: number): void {
       if (input !== null) checkContainer(input, depth + 1, maxDepth);
       return;
     default:
-      throw notAValue(input);
+      throw createNotAValueError(input);
   }
 }
 

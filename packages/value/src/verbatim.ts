@@ -11,7 +11,7 @@ const rawJsonByObject = new WeakMap<object, string>();
  * written, while whitespace and unnecessary escapes are removed.
  * @param json text that `parseValue` accepts
  */
-export function partsOfJson(json: string): Map<string, string> {
+export function splitJsonMembers(json: string): Map<string, string> {
   const members = new Map<string, string>();
   let depth = 0;
   let name: string | undefined;
@@ -31,16 +31,16 @@ export function partsOfJson(json: string): Map<string, string> {
 }
 
 /** Joins already serialized members into a JSON object. */
-export function jsonOfParts(members: Iterable<readonly [name: string, json: string]>): string {
+export function joinJsonMembers(members: Iterable<readonly [name: string, json: string]>): string {
   return `{${Array.from(members, ([name, json]) => `${JSON.stringify(name)}:${json}`).join(',')}}`;
 }
 
-/** Freezes an object and makes `orderedText` write this JSON for it. Copies of the object are serialized normally. */
-export function keepJson(object: ValueObject, json: string): ValueObject {
+/** Freezes an object and makes `stringifyOrdered` write this JSON for it. Copies of the object are serialized normally. */
+export function attachRawJson(object: ValueObject, json: string): ValueObject {
   rawJsonByObject.set(object, json);
   return Object.freeze(object);
 }
 
-export function keptJsonOf(object: object): string | undefined {
+export function getRawJson(object: object): string | undefined {
   return Object.isFrozen(object) ? rawJsonByObject.get(object) : undefined;
 }

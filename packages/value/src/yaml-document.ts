@@ -1,6 +1,6 @@
 import { type Document, isMap, isScalar, isSeq, parseDocument, Scalar } from 'yaml';
-import { errorAt } from './errors.ts';
-import { findYamlSlip, LONE_CR } from './yaml-pasted.ts';
+import { createValueErrorAt } from './errors.ts';
+import { findYamlMistake, LONE_CR_MESSAGE } from './yaml-pasted.ts';
 
 /** The total number of nodes and characters that a document's aliases and merges may add. */
 export const ALIAS_BUDGET = 100_000;
@@ -13,7 +13,7 @@ const MERGE_TAG = 'tag:yaml.org,2002:merge';
 const FORBIDDEN_CHARACTER = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]|\r(?!\n)/;
 
 const CHARACTER_MESSAGES: Readonly<Record<string, string>> = {
-  '\r': LONE_CR,
+  '\r': LONE_CR_MESSAGE,
   '\0': 'a NUL character; if the file is UTF-16, save it as UTF-8',
   '\ufeff': 'a byte order mark; save the file without it',
 };
@@ -23,13 +23,13 @@ const CHARACTER_MESSAGES: Readonly<Record<string, string>> = {
  * @param hasTags the caller resolves tags itself
  * @throws ValueError that gives the position, but never the content
  */
-export function parseDocumentOf(text: string, hasTags = false): Document.Parsed {
+export function parseYamlDocument(text: string, hasTags = false): Document.Parsed {
   const forbiddenOffset = text.search(FORBIDDEN_CHARACTER);
   if (forbiddenOffset >= 0) {
     const reason =
       CHARACTER_MESSAGES[text.charAt(forbiddenOffset)] ??
       'YAML forbids this character; write it as \\uXXXX in double quotes';
-    throw errorAt('syntax', reason, text, forbiddenOffset);
+    throw createValueErrorAt('syntax', reason, text, forbiddenOffset);
   }
   const document = parseDocument(text, {
     schema: 'failsafe',
@@ -44,10 +44,11 @@ export function parseDocumentOf(text: string, hasTags = false): Document.Parsed 
   const [problem] = [...document.errors, ...warnings];
   if (problem !== undefined) {
     const code = problem.code === 'RESOURCE_EXHAUSTION' ? 'too_deep' : 'syntax';
-    const mistake = findYamlSlip(text, problem.pos[0]);
-    if (mistake !== undefined) throw errorAt(code, `not valid YAML: ${mistake.what}`, text, mistake.offset);
+    const mistake = findYamlMistake(text, problem.pos[0]);
+    if (mistake !== undefined)
+      throw createValueErrorAt(code, `not valid YAML: ${mistake.what}`, text, mistake.offset);
     // The library's own message may quote the text, which may be a secret.
-    throw errorAt(
+    throw createValueErrorAt(
       code,
       `not valid YAML: ${problem.code.toLowerCase().replaceAll('_', ' ')}`,
       text,
@@ -70,11 +71,11 @@ function checkFlowScalars(text: string, node: unknown, isInFlow: boolean): void 
   } else if (isInFlow && isScalar(node) && node.type === Scalar.PLAIN) {
     const after = text.slice(node.range?.[1], (node.range?.[1] ?? 0) + 2);
     if (!/^[?:]|:\?/.test(node.source ?? '') && !/^:[,?[\]{}]/.test(after)) return;
-    throw errorAt(
+    throw createValueErrorAt(
       'syntax',
       'a string in brackets that contains "?" or ":" must be quoted',
       text,
-      offsetOf(node),
+      getNodeOffset(node),
     );
   }
 }
@@ -86,7 +87,7 @@ export function isMergeKey(node: unknown): boolean {
 }
 
 /** Returns the contents of a quoted or block scalar. */
-export function quotedText(source: string, scalar: Scalar): string {
+export function getQuotedText(source: string, scalar: Scalar): string {
   const text = String(scalar.value);
   return endsInsideBlock(source, scalar) ? text.replace(/\n$/, '') : text;
 }
@@ -99,10 +100,15 @@ function endsInsideBlock(text: string, scalar: Scalar): boolean {
   if (scalar.type !== Scalar.BLOCK_LITERAL && scalar.type !== Scalar.BLOCK_FOLDED) return false;
   if (scalar.range?.[1] !== text.length || text.endsWith('\n')) return false;
   if (text.slice(text.lastIndexOf('\n') + 1).trim() !== '') return true;
-  throw errorAt('syntax', 'spaces at the end of a block, with no line break after them', text, text.length);
+  throw createValueErrorAt(
+    'syntax',
+    'spaces at the end of a block, with no line break after them',
+    text,
+    text.length,
+  );
 }
 
 /** Returns a node's start offset, or 0 if it has no position. */
-export function offsetOf(node: unknown): number {
+export function getNodeOffset(node: unknown): number {
   return (node as { range?: [number, number, number] | null } | null)?.range?.[0] ?? 0;
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
-import { orderedText } from './canonical.ts';
-import { objectOf } from './order.ts';
+import { stringifyOrdered } from './canonical.ts';
+import { toOrderedObject } from './order.ts';
 import type { Value, ValueObject } from './value.ts';
 import { editOutlineYaml } from './yaml-edit.ts';
 import { asOutlineYaml } from './yaml-read.ts';
@@ -73,15 +73,15 @@ for (const [label, [before, after]] of Object.entries(EDITS))
 
 const scalar = fc.constantFrom<Value>(
   ...[null, 1n, 2n, true, 'x', '- y', '', 'one\n\n- two\n', 'a: b\n#c'],
-  objectOf([['!secret', null]]),
-  objectOf([['!ref', 'a:b']]),
-  objectOf([['!generate', objectOf([['type', 'password']])]]),
+  toOrderedObject([['!secret', null]]),
+  toOrderedObject([['!ref', 'a:b']]),
+  toOrderedObject([['!generate', toOrderedObject([['type', 'password']])]]),
 );
 const { mapping } = fc.letrec<{ mapping: ValueObject; value: Value }>((tie) => ({
   value: fc.oneof({ maxDepth: 3 }, scalar, fc.array(tie('value'), { maxLength: 3 }), tie('mapping')),
   mapping: fc
     .tuple(fc.subarray(['a', 'b', 'c: d', '!int 7']), fc.array(tie('value'), { minLength: 4, maxLength: 4 }))
-    .map(([keys, values]) => objectOf(keys.map((key, i) => [key, values[i] as Value]))),
+    .map(([keys, values]) => toOrderedObject(keys.map((key, i) => [key, values[i] as Value]))),
 }));
 
 test('an edited document has the desired value, whatever its original style', () => {
@@ -101,9 +101,13 @@ test('an edited document has the desired value, whatever its original style', ()
   fc.assert(
     fc.property(mapping, mapping, fc.constantFrom(...styles), (before, after, write) => {
       const edited = editOutlineYaml(write(before), after);
-      assert.equal(orderedText(read(edited)), orderedText(after), `${write(before)}\nbecame\n${edited}`);
+      assert.equal(
+        stringifyOrdered(read(edited)),
+        stringifyOrdered(after),
+        `${write(before)}\nbecame\n${edited}`,
+      );
     }),
-    { numRuns: generatedCases(20_000) },
+    { numRuns: getCaseCount(20_000) },
   );
 });
 

@@ -1,9 +1,9 @@
 import { isCollection, isMap, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
-import { entriesOf, keysOf, objectOf, valuesIdentical } from './order.ts';
+import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from './order.ts';
 import { isMarker } from './outline/markers.ts';
 import { isMapping, type Value, type ValueObject } from './value.ts';
-import { isMergeKey, offsetOf, parseDocumentOf } from './yaml-document.ts';
-import { matchItems } from './yaml-match-items.ts';
+import { getNodeOffset, isMergeKey, parseYamlDocument } from './yaml-document.ts';
+import { matchListItems } from './yaml-match-items.ts';
 import { asOutlineYaml } from './yaml-read.ts';
 import { outlineToFileYaml, outlineToFlowYaml } from './yaml-write.ts';
 
@@ -21,10 +21,10 @@ type Slot = { node: Node | null; from: number; indicator: ':' | '-'; indent: num
 export function editOutlineYaml(text: string, after: ValueObject): string {
   const before = asOutlineYaml(text).value;
   if (valuesIdentical(before, after)) return text;
-  const root = parseDocumentOf(text, true).contents as Node | null;
+  const root = parseYamlDocument(text, true).contents as Node | null;
   const edits = editCollection(text, root, before, after) ?? [
     {
-      from: offsetOf(root),
+      from: getNodeOffset(root),
       to: findLineEnd(text, findNodeEnd(text, root)),
       text: outlineToFileYaml(after).trimEnd(),
     },
@@ -65,9 +65,9 @@ function editCollection(text: string, node: Node | null, before: Value, after: V
 }
 
 function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueObject): Edit[] | undefined {
-  const keys = keysOf(before);
+  const keys = orderedKeys(before);
   const retainedKeys = keys.filter((key) => after[key] !== undefined);
-  const newOrder = keysOf(after).filter((key) => before[key] !== undefined);
+  const newOrder = orderedKeys(after).filter((key) => before[key] !== undefined);
   if (retainedKeys.length === 0 || retainedKeys.some((key, i) => key !== newOrder[i])) return undefined;
   // Keys inherited through a merge key (<<) come first and have no pair of their own.
   const pairs = (map.items as Pair<Node, Node | null>[]).filter(({ key }) => !isMergeKey(key));
@@ -76,10 +76,10 @@ function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueOb
     keys.slice(inheritedKeys.length).map((key, i) => [key, pairs[i] as Pair<Node, Node | null>]),
   );
   const isUnchanged = (key: string, i: number) =>
-    keysOf(after)[i] === key && valuesIdentical(before[key] as Value, after[key] as Value);
+    orderedKeys(after)[i] === key && valuesIdentical(before[key] as Value, after[key] as Value);
   if (retainedKeys.length <= inheritedKeys.length || !inheritedKeys.every(isUnchanged)) return undefined;
 
-  const first = offsetOf((map.items[0] as Pair).key);
+  const first = getNodeOffset((map.items[0] as Pair).key);
   const indent = first - findLineStart(text, first);
   const added = groupAdded(before, after);
   const edits: Edit[] = [];
@@ -89,12 +89,12 @@ function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueOb
     const end = findLineEnd(text, Math.max(from, findNodeEnd(text, node)));
     const value = after[key];
     if (value === undefined) {
-      if (!beginsLine(text, offsetOf(keyNode))) return undefined;
-      edits.push(removeLines(text, offsetOf(keyNode), end));
+      if (!beginsLine(text, getNodeOffset(keyNode))) return undefined;
+      edits.push(removeLines(text, getNodeOffset(keyNode), end));
       continue;
     }
     if (leading !== undefined && key === retainedKeys[inheritedKeys.length])
-      edits.push(insertBefore(offsetOf(keyNode), leading, indent));
+      edits.push(insertBefore(getNodeOffset(keyNode), leading, indent));
     edits.push(...editSlot(text, { node, from, indicator: ':', indent }, before[key] as Value, value));
     const following = added.get(key);
     if (following !== undefined) edits.push(insertAfter(end, following, indent));
@@ -105,13 +105,13 @@ function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueOb
 /** Groups the new members by the existing key that they follow. */
 function groupAdded(before: ValueObject, after: ValueObject): Map<string | undefined, ValueObject> {
   let last: string | undefined;
-  const groups = Map.groupBy(entriesOf(after), ([key]) => {
+  const groups = Map.groupBy(orderedEntries(after), ([key]) => {
     if (before[key] === undefined) return last;
     last = key;
     return null;
   });
   groups.delete(null);
-  return new Map([...groups].map(([key, members]) => [key ?? undefined, objectOf(members)]));
+  return new Map([...groups].map(([key, members]) => [key ?? undefined, toOrderedObject(members)]));
 }
 
 /** An item of a block list. `from` and `to` enclose whole lines, including its comments. `gap` precedes them. */
@@ -136,7 +136,7 @@ function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]):
       .map((item) => (item === keptItem || item.gap.includes('#') ? item.gap : ''))
       .join('');
   };
-  const pieces = matchItems(list, before, after).map((oldIndex, newIndex) => {
+  const pieces = matchListItems(list, before, after).map((oldIndex, newIndex) => {
     if (oldIndex === undefined)
       return `${margin}${writeMembers([after[newIndex] as Value], margin.length)}\n`;
     const item = items[oldIndex] as Item;
@@ -155,7 +155,7 @@ function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]):
 const NEXT_DASH = /^ *-/gmu;
 
 function locateItems(text: string, list: YAMLSeq): Item[] {
-  let dash = offsetOf(list);
+  let dash = getNodeOffset(list);
   const indent = dash - findLineStart(text, dash);
   const deeperComments = new RegExp(String.raw`(?:\s*^ {${indent + 1},}#.*\r?\n)*`, 'muy');
   let previous: number | undefined;
@@ -185,8 +185,8 @@ function findCommentsStart(text: string, lineStart: number, limit: number): numb
 
 /** Splits the comments in a flow list into two entries for each item, those above it and beside it, and the rest. */
 function listFlowComments(text: string, list: YAMLSeq): string[][] {
-  const starts = [offsetOf(list), ...list.items.map((item) => findNodeEnd(text, item))];
-  const ends = [...list.items.map(offsetOf), findNodeEnd(text, list)];
+  const starts = [getNodeOffset(list), ...list.items.map((item) => findNodeEnd(text, item))];
+  const ends = [...list.items.map(getNodeOffset), findNodeEnd(text, list)];
   return starts.flatMap((start, i) => {
     const lines = text.slice(start, ends[i]).split('\n');
     const [trailing = [], ...above] = lines.map((line) => /#.*/u.exec(line)?.slice(0, 1) ?? []);
@@ -197,7 +197,7 @@ function listFlowComments(text: string, list: YAMLSeq): string[][] {
 /** Rewrites a flow list with one item on each line, next to its comments. */
 function editCommentedFlowList(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] {
   const comments = listFlowComments(text, list);
-  const lines = matchItems(list, before, after).flatMap((oldIndex, newIndex) => {
+  const lines = matchListItems(list, before, after).flatMap((oldIndex, newIndex) => {
     const [above = [], trailing = []] =
       oldIndex === undefined ? [] : comments.slice(2 * oldIndex, 2 * oldIndex + 2);
     return [
@@ -205,7 +205,7 @@ function editCommentedFlowList(text: string, list: YAMLSeq, before: Value[], aft
       [`${outlineToFlowYaml([after[newIndex] as Value]).slice(1, -1)},`, ...trailing].join(' '),
     ];
   });
-  const from = offsetOf(list);
+  const from = getNodeOffset(list);
   const lead = text.slice(findLineStart(text, from), from).search(/[^ -]|$/u);
   const margin = ' '.repeat(beginsLine(text, from) ? lead : lead + 2);
   const body = [...lines, ...(comments.at(-1) ?? [])].map((line) => `${margin}  ${line}\n`).join('');
@@ -238,8 +238,8 @@ function editFlowCollection(
       : [{ from, to, text: outlineToFlowYaml([after]).slice(1, -1) }];
   }
   if (typeof after !== 'object' || after === null || Array.isArray(after) !== isSeq(node)) return undefined;
-  const keys = keysOf(before as ValueObject);
-  const hasSameKeys = JSON.stringify(keys) === JSON.stringify(keysOf(after));
+  const keys = orderedKeys(before as ValueObject);
+  const hasSameKeys = JSON.stringify(keys) === JSON.stringify(orderedKeys(after));
   const members = isMap(node)
     ? node.items.filter(({ key }) => !isMergeKey(key as Node)).map(({ value }) => value)
     : node.items;
@@ -276,7 +276,7 @@ function replaceSlot(text: string, { node, from, indicator, indent }: Slot, afte
 
 /** Serializes a value to follow a `:` or `-`. */
 function writeSlot(value: Value, indicator: Slot['indicator']): string {
-  const yaml = outlineToFileYaml(indicator === '-' ? [value] : objectOf([['k', value]]));
+  const yaml = outlineToFileYaml(indicator === '-' ? [value] : toOrderedObject([['k', value]]));
   return yaml.slice(yaml.indexOf(indicator) + 1).trimEnd();
 }
 

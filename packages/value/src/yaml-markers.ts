@@ -1,6 +1,6 @@
 import { ValueError } from './errors.ts';
-import { objectOf } from './order.ts';
-import { isTag, markerOf, REFERENCE_TAGS } from './outline/markers.ts';
+import { toOrderedObject } from './order.ts';
+import { createMarker, isTag, REFERENCE_TAGS } from './outline/markers.ts';
 import { isMapping, type Value } from './value.ts';
 
 /** Converts YAML tags to markers. */
@@ -12,10 +12,10 @@ export const BINARY_TAG = 'tag:yaml.org,2002:binary';
  * @throws ValueError
  */
 export function readTaggedScalar(tag: string, text: string | null): Value {
-  if (tag === BINARY_TAG) return markerOf('!binary', (text ?? '').replaceAll(/\s/gu, ''));
+  if (tag === BINARY_TAG) return createMarker('!binary', (text ?? '').replaceAll(/\s/gu, ''));
   if (!isTag(tag)) throw createUnknownTagError();
-  if (tag === '!remove') return markerOf(tag, text || null);
-  return markerOf(tag, tag === '!generate' ? objectOf([['type', text]]) : text);
+  if (tag === '!remove') return createMarker(tag, text || null);
+  return createMarker(tag, tag === '!generate' ? toOrderedObject([['type', text]]) : text);
 }
 
 /**
@@ -24,11 +24,11 @@ export function readTaggedScalar(tag: string, text: string | null): Value {
  */
 export function readTaggedCollection(tag: string, collection: Value): Value {
   if (!isTag(tag)) throw createUnknownTagError();
-  if (tag === '!generate') return markerOf(tag, collection);
+  if (tag === '!generate') return createMarker(tag, collection);
   if (tag === '!remove') throw new ValueError('syntax', '!remove takes no value');
   if (tag !== '!secret') throw new ValueError('syntax', `${tag} takes text: put what follows it in quotes`);
   if (isMapping(collection) && Object.keys(collection).join() === 'value')
-    return markerOf(tag, collection.value ?? null);
+    return createMarker(tag, collection.value ?? null);
   throw new ValueError(
     'syntax',
     '!secret takes one string: quote it, or mark each field of a mapping or list',

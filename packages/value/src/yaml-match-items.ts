@@ -1,6 +1,6 @@
 import { visit, type YAMLSeq } from 'yaml';
-import { orderedText } from './canonical.ts';
-import { entriesOf } from './order.ts';
+import { stringifyOrdered } from './canonical.ts';
+import { orderedEntries } from './order.ts';
 import { isMarker } from './outline/markers.ts';
 import { isMapping, type Value } from './value.ts';
 
@@ -12,7 +12,7 @@ type ItemKeyGetter = (item: Value, index: number) => string | undefined;
  * Works out which items of a changed list are the same as before, even if they were moved or edited. A plain scalar
  * with another value is a new item.
  */
-export function matchItems(list: YAMLSeq, before: readonly Value[], after: readonly Value[]): Matches {
+export function matchListItems(list: YAMLSeq, before: readonly Value[], after: readonly Value[]): Matches {
   const matches: Matches = after.map(() => undefined);
   const unmatched = new Set(before.keys());
   const matchBy = (getKey: ItemKeyGetter) => {
@@ -23,7 +23,7 @@ export function matchItems(list: YAMLSeq, before: readonly Value[], after: reado
       unmatched.delete(matches[index] ?? -1);
     }
   };
-  matchBy((item) => orderedText(item));
+  matchBy((item) => stringifyOrdered(item));
   const { byKey, byPosition } = createIdentifiers(before, after);
   matchBy(byKey);
   matchBy(byPosition);
@@ -40,12 +40,12 @@ export function matchItems(list: YAMLSeq, before: readonly Value[], after: reado
 const NAMING_KEYS: readonly string[] = ['name', 'id'];
 
 function listFields(item: Value): (readonly [string, Value])[] {
-  return isMapping(item) && !isMarker(item) ? [...entriesOf(item)] : [];
+  return isMapping(item) && !isMarker(item) ? [...orderedEntries(item)] : [];
 }
 
 /** Creates the ways to recognize an edited mapping. Each returns a text that identifies the item. */
 function createIdentifiers(...lists: (readonly Value[])[]): Record<'byKey' | 'byPosition', ItemKeyGetter> {
-  const serializeField = ([key, value]: readonly [string, Value]) => orderedText([key, value]);
+  const serializeField = ([key, value]: readonly [string, Value]) => stringifyOrdered([key, value]);
   const groups = lists.map((list) => Map.groupBy(list.flatMap(listFields), serializeField));
   const repeated = groups.flatMap((group) =>
     [...group.values()].filter((fields) => fields.length > 1).flat(),

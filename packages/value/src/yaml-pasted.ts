@@ -3,10 +3,10 @@ import { escapeCharacter } from './invisible.ts';
 
 type YamlMistake = { offset: number; what: string };
 
-export const LONE_CR = 'a line that ends with CR alone; save the file with LF or CRLF line endings';
+export const LONE_CR_MESSAGE = 'a line that ends with CR alone; save the file with LF or CRLF line endings';
 
 const MISTAKE_PATTERNS: readonly (readonly [RegExp, string])[] = [
-  [/\r(?!\n)/u, LONE_CR],
+  [/\r(?!\n)/u, LONE_CR_MESSAGE],
   [/^(?:```|~~~)/mu, 'a Markdown fence; remove this line'],
   [/^[ -]*(?:\w[\w./-]*:)?[\u00a0\u2007\u202f]/mu, 'a no-break space; use a regular space'],
 ];
@@ -16,7 +16,7 @@ const MISTAKE_PATTERNS: readonly (readonly [RegExp, string])[] = [
  * something else, often several lines later.
  * @param errorOffset where the parser stopped
  */
-export function findYamlSlip(text: string, errorOffset = text.length): YamlMistake | undefined {
+export function findYamlMistake(text: string, errorOffset = text.length): YamlMistake | undefined {
   for (const [pattern, message] of MISTAKE_PATTERNS) {
     const match = pattern.exec(text);
     if (match !== null) return { offset: match.index + match[0].length - 1, what: message };

@@ -1,13 +1,13 @@
 import { isMap, isScalar } from 'yaml';
-import { errorAt } from './errors.ts';
-import { offsetOf, parseDocumentOf } from './yaml-document.ts';
+import { createValueErrorAt } from './errors.ts';
+import { getNodeOffset, parseYamlDocument } from './yaml-document.ts';
 
 /**
  * Creates a function that returns the 1-based line of the key at a path, or undefined if there is no such key.
  * @throws ValueError for invalid YAML
  */
-export function createKeyFinder(text: string): (path: readonly string[]) => number | undefined {
-  const { contents } = parseDocumentOf(text, true);
+export function createKeyLineFinder(text: string): (path: readonly string[]) => number | undefined {
+  const { contents } = parseYamlDocument(text, true);
   return (path) => {
     let node: unknown = contents;
     let key: unknown;
@@ -19,6 +19,6 @@ export function createKeyFinder(text: string): (path: readonly string[]) => numb
       key = pair.key;
       node = pair.value;
     }
-    return key === undefined ? undefined : errorAt('syntax', '', text, offsetOf(key)).line;
+    return key === undefined ? undefined : createValueErrorAt('syntax', '', text, getNodeOffset(key)).line;
   };
 }

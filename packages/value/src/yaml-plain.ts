@@ -29,7 +29,9 @@ const AMBIGUOUS_PATTERNS = [
  * Returns the value of a plain scalar if YAML 1.2's core schema and Salt's YAML 1.1 (PyYAML) agree on it, and {@link
  * AMBIGUOUS} otherwise. Throws `number_range` for infinities, NaN and integers beyond 64 bits.
  */
-export function resolvePlain(text: string): null | boolean | bigint | number | string | typeof AMBIGUOUS {
+export function resolvePlainScalar(
+  text: string,
+): null | boolean | bigint | number | string | typeof AMBIGUOUS {
   if (NULL.test(text)) return null;
   if (TRUE.test(text)) return true;
   if (FALSE.test(text)) return false;
@@ -48,8 +50,8 @@ export function isPlainSafe(text: string): boolean {
 }
 
 /** The plain scalars `<<` and `=`. As keys, `<<` merges and `=` is a string. Salt rejects both anywhere else. */
-export const MERGE = Symbol('<<');
-export const DEFAULT = Symbol('=');
+export const MERGE_KEY = Symbol('<<');
+export const DEFAULT_VALUE_KEY = Symbol('=');
 
 /*
  * The implicit resolvers of PyYAML 6, in the order it tries them. Python's `\s` and `$` do not matter here, because a
@@ -68,15 +70,15 @@ const SALT_NULL = /^(?:~|null|Null|NULL|)$/;
  * @throws ValueError `number_range` for infinities, NaN and integers beyond 64 bits; `syntax` for input that Salt fails
  * on (`0_`, `0x_`)
  */
-export function resolveSaltPlain(
+export function resolveSaltPlainScalar(
   text: string,
-): null | boolean | bigint | number | string | typeof MERGE | typeof DEFAULT {
+): null | boolean | bigint | number | string | typeof MERGE_KEY | typeof DEFAULT_VALUE_KEY {
   if (SALT_BOOL.test(text)) return /^(?:y|t|on$)/i.test(text);
   if (SALT_FLOAT.test(text)) return checkFloat(parseYamlFloat(text.replaceAll('_', '').toLowerCase()));
   if (SALT_INT.test(text)) return checkInteger(parseYamlInteger(text));
-  if (text === '<<') return MERGE;
+  if (text === '<<') return MERGE_KEY;
   if (SALT_NULL.test(text)) return null;
-  return text === '=' ? DEFAULT : text;
+  return text === '=' ? DEFAULT_VALUE_KEY : text;
 }
 
 /** Returns the integer, of any size, that Salt reads from a plain scalar, or undefined if Salt reads another type. */

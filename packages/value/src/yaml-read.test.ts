@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { canonicalText } from './canonical.ts';
+import { stringifyCanonical } from './canonical.ts';
 import { ValueError, type ValueErrorCode } from './errors.ts';
 import { valueFromYaml } from './yaml-read.ts';
 
@@ -71,7 +71,8 @@ const AMBIGUOUS = [
 
 describe('valueFromYaml', () => {
   for (const [yaml, canonical] of ACCEPTED) {
-    test(`reads ${JSON.stringify(yaml)}`, () => assert.equal(canonicalText(valueFromYaml(yaml)), canonical));
+    test(`reads ${JSON.stringify(yaml)}`, () =>
+      assert.equal(stringifyCanonical(valueFromYaml(yaml)), canonical));
   }
 
   for (const [yaml, code, line, column] of REFUSED) {

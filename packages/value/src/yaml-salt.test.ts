@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { canonicalText } from './canonical.ts';
+import { stringifyCanonical } from './canonical.ts';
 import { ValueError, type ValueErrorCode } from './errors.ts';
 import { valueFromSaltYaml } from './yaml-read.ts';
 
@@ -65,7 +65,7 @@ const REFUSED: [yaml: string, code: ValueErrorCode, line: number, column: number
 describe('valueFromSaltYaml', () => {
   for (const [yaml, canonical] of ACCEPTED) {
     test(`reads ${JSON.stringify(yaml)}`, () =>
-      assert.equal(canonicalText(valueFromSaltYaml(yaml)), canonical));
+      assert.equal(stringifyCanonical(valueFromSaltYaml(yaml)), canonical));
   }
 
   for (const [yaml, code, line, column, reason] of REFUSED) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { tagsIn } from './yaml-tags.ts';
+import { findMarkerTags } from './yaml-tags.ts';
 
 test('a tag counts only where YAML would read it', () => {
   const cases: [text: string, ...tags: string[]][] = [
@@ -13,5 +13,5 @@ test('a tag counts only where YAML would read it', () => {
     ['a: |\n  b: !secret c\nd: 18446744073709551615'],
     ['a: !secretary b'],
   ];
-  for (const [text, ...tags] of cases) assert.deepEqual(tagsIn(text), tags, text);
+  for (const [text, ...tags] of cases) assert.deepEqual(findMarkerTags(text), tags, text);
 });

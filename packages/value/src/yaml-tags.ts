@@ -1,5 +1,5 @@
 import { ValueError } from './errors.ts';
-import { markersIn } from './outline/index.ts';
+import { listMarkers } from './outline/index.ts';
 import { asOutlineYaml } from './yaml-read.ts';
 
 const TAG = /!(?:secret(?:-ref|-text)?|sealed|generate|remove|ref|text|!binary)(?=[\s,\]}]|$)/u;
@@ -7,10 +7,10 @@ const TAG_AT_VALUE = new RegExp(String.raw`(?:^|[:?-]\s|[[{,])\s*(?:&[\w-]+\s+)?
 const QUOTED_OR_COMMENT = /"[^"]*"|'[^']*'|(?:^|\s)#.*/gu;
 
 /** Returns the marker tags in a string, counting only those that YAML would read as tags. */
-export function tagsIn(text: string): string[] {
+export function findMarkerTags(text: string): string[] {
   if (!TAG.test(text)) return [];
   try {
-    const tags = markersIn(asOutlineYaml(text).value).map(({ tag }) =>
+    const tags = listMarkers(asOutlineYaml(text).value).map(({ tag }) =>
       tag === '!binary' ? '!!binary' : tag,
     );
     return [...new Set(tags)].filter((tag) => tag !== '!int');

@@ -1,5 +1,5 @@
 // YAML support for outlines. The browser loads this only when it opens an editor.
-export { createKeyFinder } from './yaml-place.ts';
+export { createKeyLineFinder } from './yaml-place.ts';
 export { asOutlineYaml } from './yaml-read.ts';
-export { tagsIn } from './yaml-tags.ts';
+export { findMarkerTags } from './yaml-tags.ts';
 export { outlineToYaml } from './yaml-write.ts';

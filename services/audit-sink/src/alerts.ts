@@ -13,7 +13,7 @@ import type { Telemetry } from './telemetry.ts';
 
 const BUDGET_MS = 2000;
 
-export type Alerts = {
+export type AlertQueue = {
   raise(alert: AuditAlertKind, backend: string, details: Value): void;
   /**
    * Publishes the alerts that are not in the stream yet.
@@ -27,7 +27,7 @@ export type Alerts = {
  * replica, so the stream drops any repeats within its two-minute duplicate window.
  * @param wake wakes the job that calls `publish`
  */
-export function createAlerts(bus: Pick<Bus, 'publishDurable'>, wake: () => void): Alerts {
+export function createAlertQueue(bus: Pick<Bus, 'publishDurable'>, wake: () => void): AlertQueue {
   const unpublished = new Map<string, DurableMessage>();
   return {
     raise(alert, name, details) {
@@ -48,7 +48,7 @@ export function createAlerts(bus: Pick<Bus, 'publishDurable'>, wake: () => void)
 }
 
 /** Wraps the telemetry so that it also raises alerts for problems that operators need to know about. */
-export function raisingAlerts(telemetry: Telemetry, { raise }: Pick<Alerts, 'raise'>): Telemetry {
+export function withAlerts(telemetry: Telemetry, { raise }: Pick<AlertQueue, 'raise'>): Telemetry {
   return {
     ...telemetry,
     backlogAlert(backend, waiting, ratio) {

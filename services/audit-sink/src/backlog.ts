@@ -1,5 +1,5 @@
 import type { Bus, ConsumerState } from '@colonnade/bus';
-import type { Backend } from './backends/backend.ts';
+import type { SinkBackend } from './backends/backend.ts';
 import type { WebhookBackend } from './backends/webhook.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -18,7 +18,7 @@ const SKIP_STEP_MIN = 10;
 /** A full stream rejects new records, so the replica reports that it is not ready before that happens. */
 const NOT_READY_RATIO = 0.95;
 
-export type BacklogWatch = {
+export type BacklogMonitor = {
   /**
    * Measures how far behind the backends are, and alerts or skips if necessary.
    * @throws ColonnadeError `bus_unavailable`
@@ -33,12 +33,12 @@ export type BacklogWatch = {
  * because room for new records matters more. It never removes records: the stream drops them once both backends have
  * acknowledged them.
  */
-export function createBacklogWatch(
+export function createBacklogMonitor(
   bus: Bus,
-  backends: { file: Backend; webhook: WebhookBackend | undefined },
+  backends: { file: SinkBackend; webhook: WebhookBackend | undefined },
   limits: BacklogLimits,
   telemetry: Telemetry,
-): BacklogWatch {
+): BacklogMonitor {
   const alertedBackends = new Set<string>();
   let fillRatio = 0;
   let lastSkipSeq = 0;
@@ -56,10 +56,10 @@ export function createBacklogWatch(
     report('file', file.waiting, fillRatio);
     if (backends.webhook === undefined) return;
     const webhook = await bus.consumerState(backends.webhook.consumer);
-    const ratio = backlogRatio(webhook, file.waiting, limits);
+    const ratio = computeBacklogRatio(webhook, file.waiting, limits);
     report('webhook', webhook.waiting, ratio);
     backends.webhook.observe(webhook);
-    const target = ratio >= 1 ? nextSkip(lastSkipSeq, webhook, limits) : undefined;
+    const target = ratio >= 1 ? findNextSkip(lastSkipSeq, webhook, limits) : undefined;
     if (target === undefined) return;
     lastSkipSeq = target;
     backends.webhook.skipTo(target);
@@ -81,7 +81,11 @@ function getFillRatio({ stream }: ConsumerState): number {
  * Returns the webhook's backlog as a fraction of its limit. Only messages that the file has already consumed count
  * toward the byte limit, because skipping the others would free no space.
  */
-export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits: BacklogLimits): number {
+export function computeBacklogRatio(
+  webhook: ConsumerState,
+  fileWaiting: number,
+  limits: BacklogLimits,
+): number {
   const byEvents = webhook.waiting / limits.maxEvents;
   // Use the message count rather than the range of sequence numbers, because one replica may still hold old messages
   // after others have skipped later ones.
@@ -97,12 +101,12 @@ export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits
  * gap record would trigger the next skip.
  * @param lastSkipSeq the target of the last skip, or 0 if there was none
  */
-export function nextSkip(
+export function findNextSkip(
   lastSkipSeq: number,
   webhook: ConsumerState,
   limits: BacklogLimits,
 ): number | undefined {
-  const target = skipTarget(webhook, limits);
+  const target = computeSkipTarget(webhook, limits);
   const step = Math.max(SKIP_STEP_MIN, Math.ceil(Math.min(webhook.waiting, limits.maxEvents) * SKIP_STEP));
   // If the stream's last sequence number is below the previous skip, the stream was recreated.
   const isTooClose = target < lastSkipSeq + step && webhook.stream.lastSeq >= lastSkipSeq;
@@ -110,6 +114,6 @@ export function nextSkip(
 }
 
 /** Returns the sequence number to skip to, which leaves half the backlog or half the limit, whichever is less. */
-export function skipTarget({ waiting, stream }: ConsumerState, limits: BacklogLimits): number {
+export function computeSkipTarget({ waiting, stream }: ConsumerState, limits: BacklogLimits): number {
   return stream.lastSeq - Math.floor(Math.min(waiting, limits.maxEvents) / 2);
 }

@@ -3,9 +3,9 @@ import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   busSettings,
   byteCount,
-  type ConfigOf,
+  commaSeparated,
   filePath,
-  listOf,
+  type InferConfig,
   logSettings,
   milliseconds,
   oneOf,
@@ -94,7 +94,7 @@ const ingestSettings = {
   ingestClientCaFile: optionalSetting('INGEST_CLIENT_CA_FILE', filePath, {
     help: 'CA that client certificates must be issued by',
   }),
-  ingestClientNames: optionalSetting('INGEST_CLIENT_NAMES', listOf(plainText, { min: 1 }), {
+  ingestClientNames: optionalSetting('INGEST_CLIENT_NAMES', commaSeparated(plainText, { min: 1 }), {
     help: 'Accepted common names, separated by commas. Unset: any certificate from that CA',
   }),
   ingestToken: optionalSecretSetting('INGEST_TOKEN', { help: 'Accepted bearer token' }),
@@ -155,7 +155,7 @@ export const auditSinkSettings = {
   ...logSettings,
 };
 
-export type AuditSinkConfig = ConfigOf<typeof auditSinkSettings>;
+export type AuditSinkConfig = InferConfig<typeof auditSinkSettings>;
 
 /** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readAuditSinkConfig(env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {

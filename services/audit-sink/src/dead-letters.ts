@@ -1,15 +1,15 @@
-import { microTime } from '@colonnade/audit';
-import { readMessage } from '@colonnade/audit-log';
+import { formatMicroTime } from '@colonnade/audit';
+import { parseAuditMessage } from '@colonnade/audit-log';
 import type { Bus, Delivery } from '@colonnade/bus';
 import {
   type AuditBackend,
+  type AuditGap,
   auditDeadSubject,
   auditSubject,
+  buildGapEvent,
   type DeadLetter,
   type DeadLetterReason,
   encode,
-  type Gap,
-  gapEvent,
   LIMITS,
   startCall,
   zAuditEvent,
@@ -79,9 +79,9 @@ export function createDeadLetterPublisher(
  */
 export function createGapRecorder(bus: Bus, backend: AuditBackend, telemetry: Telemetry) {
   return async (skipped: readonly Delivery[], stream: string): Promise<void> => {
-    const counts = skipped.map(({ seq, payload }) => ({ seq, count: readMessage(payload).length }));
-    for (const { from, to, count } of runsOf(counts)) {
-      const gap: Gap = { backend, reason: 'backlog_limit', from, to, count };
+    const counts = skipped.map(({ seq, payload }) => ({ seq, count: parseAuditMessage(payload).length }));
+    for (const { from, to, count } of groupConsecutiveRuns(counts)) {
+      const gap: AuditGap = { backend, reason: 'backlog_limit', from, to, count };
       await storeGap(bus, gap, stream);
       telemetry.gapWritten(gap);
     }
@@ -94,7 +94,7 @@ type Run = { from: number; to: number; count: number };
  * Groups messages into runs of consecutive sequence numbers, one for each gap record. Redelivered messages can break up
  * a run.
  */
-export function runsOf(messages: readonly { seq: number; count: number }[]): Run[] {
+export function groupConsecutiveRuns(messages: readonly { seq: number; count: number }[]): Run[] {
   const runs: Run[] = [];
   for (const { seq, count } of messages) {
     const last = runs.at(-1);
@@ -107,9 +107,9 @@ export function runsOf(messages: readonly { seq: number; count: number }[]): Run
   return runs;
 }
 
-async function storeGap(bus: Bus, gap: Gap, stream: string): Promise<void> {
+async function storeGap(bus: Bus, gap: AuditGap, stream: string): Promise<void> {
   const { backend, from, to } = gap;
-  const event = encode(zAuditEvent, gapEvent(gap, stream, microTime()));
+  const event = encode(zAuditEvent, buildGapEvent(gap, stream, formatMicroTime()));
   const msgId = `gap:${backend}:${stream}:${from}:${to}`;
   const subject = auditSubject('audit-sink');
   try {

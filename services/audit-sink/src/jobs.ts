@@ -1,27 +1,27 @@
 // audit-sink's background jobs. packages/service-kit/README.md explains the fields.
 import type { Bus } from '@colonnade/bus';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
-import type { Alerts } from './alerts.ts';
-import { type Backend, feedBackend } from './backends/backend.ts';
+import type { AlertQueue } from './alerts.ts';
+import { createBackendJob, type SinkBackend } from './backends/backend.ts';
 import type { LogBackend } from './backends/file.ts';
-import type { BacklogWatch } from './backlog.ts';
+import type { BacklogMonitor } from './backlog.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type Deps = {
   bus: Bus;
   file: LogBackend;
-  webhook: Backend | undefined;
-  backlog: Pick<BacklogWatch, 'measure'>;
-  alerts: Pick<Alerts, 'publish'>;
+  webhook: SinkBackend | undefined;
+  backlog: Pick<BacklogMonitor, 'measure'>;
+  alerts: Pick<AlertQueue, 'publish'>;
   anchorMs: number;
   telemetry: Telemetry;
 };
 
 export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }: Deps) {
-  const backendJob = (backend: Backend): Job => ({
+  const backendJob = (backend: SinkBackend): Job => ({
     everyMs: 0,
     backoff: { firstMs: 1000 },
-    ...feedBackend(backend, bus, telemetry),
+    ...createBackendJob(backend, bus, telemetry),
   });
   return {
     // Each run waits for `audit.log.lock`, then writes until the lock is lost.

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { lastStoredMs } from '@colonnade/audit-log';
+import { readLastStoredMs } from '@colonnade/audit-log';
 import type { ConsumerState } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 
@@ -12,7 +12,7 @@ const POLL_MS = 40;
  * @param readState reads the state of the log's consumer
  * @returns undefined once the log has caught up, or else the time until which it is known to be complete
  */
-export async function findReach(
+export async function findCompleteUntil(
   logPath: string,
   readState: () => Promise<ConsumerState>,
   timeoutMs: number,
@@ -22,7 +22,7 @@ export async function findReach(
     waitForCatchUp(readState, timeout),
     once(timeout, 'abort').then(() => false),
   ]);
-  return isCaughtUp ? undefined : new Date(await lastStoredMs(logPath)).toISOString();
+  return isCaughtUp ? undefined : new Date(await readLastStoredMs(logPath)).toISOString();
 }
 
 async function waitForCatchUp(

@@ -1,37 +1,37 @@
 import {
-  createMatcher,
-  excludesRoutine,
-  findNewest,
-  isFinished,
-  isRecurring,
-  isRoutine,
-  type KnownStretches,
-  notesOf,
-  originOf,
-  outcomeOf,
+  canSkipRoutineEvents,
+  createEventMatcher,
+  findNewestEvents,
+  getEventNotes,
+  getEventOrigin,
+  getEventOutcome,
+  getEventPillarenv,
+  getRevealDetails,
+  isFinalEvent,
+  isRecurringWrite,
+  isRoutineEvent,
   type ParsedEvent,
-  pillarenvOf,
-  revealedBy,
-  type Stretch,
-  summarise,
+  type RoutineStretch,
+  type StretchCache,
+  summarizeEvent,
 } from '@colonnade/audit-log';
-import { type Bus, type Route, route } from '@colonnade/bus';
+import { type Bus, createRoute, type Route } from '@colonnade/bus';
 import {
   auditCopyConsumer,
   auditFileConsumer,
   auditSearch,
   auditSearchCopy,
   ColonnadeError,
-  formatPosition,
+  formatAuditPosition,
   LIMITS,
   parseAuditCursor,
-  parsePosition,
+  parseAuditPosition,
   remainingMs,
 } from '@colonnade/contracts';
 import { LRUCache } from 'lru-cache';
 import type { AuditSinkConfig } from './config.ts';
 import { listMissingFiles } from './file/missing-files.ts';
-import { findReach } from './reach.ts';
+import { findCompleteUntil } from './reach.ts';
 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
 type SearchResponse = ReturnType<typeof auditSearch.response.parse>;
@@ -40,20 +40,20 @@ type SearchResponse = ReturnType<typeof auditSearch.response.parse>;
 const MAX_STRETCHES = 40_000;
 
 /** Creates the cache of log ranges that hold only routine records. The writer and the searches share it. */
-export function createKnownStretches(): KnownStretches {
-  return new LRUCache<string, readonly Stretch[]>({
+export function createStretchCache(): StretchCache {
+  return new LRUCache<string, readonly RoutineStretch[]>({
     maxSize: MAX_STRETCHES,
     sizeCalculation: ({ length }) => length + 1,
   });
 }
 
-export function searchRoute(
+export function createSearchRoute(
   { logPath, logFormat, logCopy }: Pick<AuditSinkConfig, 'logPath' | 'logFormat' | 'logCopy'>,
-  stretchCache: KnownStretches,
+  stretchCache: StretchCache,
   bus: Pick<Bus, 'consumerState'>,
 ): Route {
   const readState = () => bus.consumerState(logCopy ? auditCopyConsumer : auditFileConsumer);
-  return route(
+  return createRoute(
     logCopy ? auditSearchCopy : auditSearch,
     async ({ with_reach: withReach, with_missing: withMissing, ...request }, call) => {
       if (logPath === '-' || logFormat !== 'json') {
@@ -61,7 +61,7 @@ export function searchRoute(
         throw new ColonnadeError('conflict', `the audit log cannot be searched: ${requirement}`);
       }
       const waitMs = Math.min(LIMITS.auditCatchUpMs, remainingMs(call) / 3);
-      const completeUntil = withReach ? await findReach(logPath, readState, waitMs) : undefined;
+      const completeUntil = withReach ? await findCompleteUntil(logPath, readState, waitMs) : undefined;
       const sinceMs = request.since === undefined ? 0 : Date.parse(request.since);
       const missingCount = withMissing ? (await listMissingFiles(logPath, sinceMs)).length : 0;
       const page = await searchLog(
@@ -88,7 +88,7 @@ export async function searchLog(
   logPath: string,
   request: SearchRequest,
   budgetMs: number,
-  stretchCache?: KnownStretches,
+  stretchCache?: StretchCache,
 ): Promise<SearchResponse> {
   const {
     limit,
@@ -105,32 +105,34 @@ export async function searchLog(
     with_position: withPosition,
     ...query
   } = request;
-  const matches = createMatcher({ ...query, auditID });
+  const matches = createEventMatcher({ ...query, auditID });
   const pick = (event: ParsedEvent) => {
-    if (!isFinished(event) || !matches(event)) return undefined;
-    const entry = summarise(event);
+    if (!isFinalEvent(event) || !matches(event)) return undefined;
+    const entry = summarizeEvent(event);
     const isWanted = kind === 'notable' ? entry.kind !== 'read' : (kind ?? entry.kind) === entry.kind;
     if (!isWanted || (name ?? entry.name) !== entry.name) return undefined;
-    if (omitsRecurring && isRecurring(event)) return undefined;
+    if (omitsRecurring && isRecurringWrite(event)) return undefined;
     return {
       ...entry,
-      ...(withCluster && originOf(event)),
-      ...(withRevealed && revealedBy(event)),
-      ...(withNotes && { notes: notesOf(event) }),
-      ...(withOutcome && outcomeOf(event)),
-      ...(withPillarenv && { pillarenv: pillarenvOf(event) }),
+      ...(withCluster && getEventOrigin(event)),
+      ...(withRevealed && getRevealDetails(event)),
+      ...(withNotes && { notes: getEventNotes(event) }),
+      ...(withOutcome && getEventOutcome(event)),
+      ...(withPillarenv && { pillarenv: getEventPillarenv(event) }),
     };
   };
   const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
   const skip =
-    stretchCache && excludesRoutine(kind, query.resource) ? { isRoutine, known: stretchCache } : undefined;
+    stretchCache && canSkipRoutineEvents(kind, query.resource)
+      ? { isRoutine: isRoutineEvent, known: stretchCache }
+      : undefined;
   const cursor = parseAuditCursor(after);
-  const start = { after: cursor.place, position: parsePosition(cursor.position) };
+  const start = { after: cursor.place, position: parseAuditPosition(cursor.position) };
   const search = { ...start, pick, limit, sinceMs, budgetMs, skip, withPosition };
-  const { oldest, position, ...page } = await findNewest(logPath, search);
+  const { oldest, position, ...page } = await findNewestEvents(logPath, search);
   return {
     ...page,
     ...(withRevealed && oldest !== '' && { oldest }),
-    ...(position && { position: formatPosition(position) }),
+    ...(position && { position: formatAuditPosition(position) }),
   };
 }

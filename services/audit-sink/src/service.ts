@@ -1,7 +1,12 @@
 import path from 'node:path';
-import { createAuditWatch, openPolicySource } from '@colonnade/audit';
-import { type EventFilter, filterBy, type KnownStretches, namesOf } from '@colonnade/audit-log';
-import { createReloadingPoster, readKubeconfig } from '@colonnade/audit-webhook';
+import { createAuditTelemetry, openPolicySource } from '@colonnade/audit';
+import {
+  createPolicyFilter,
+  type EventFilter,
+  getLogFileNames,
+  type StretchCache,
+} from '@colonnade/audit-log';
+import { createReloadingWebhookClient, readKubeconfig } from '@colonnade/audit-webhook';
 import { type Bus, connectService } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import {
@@ -9,28 +14,32 @@ import {
   createMetrics,
   createOpsServer,
   type Logger,
-  type Running,
+  type RunningService,
 } from '@colonnade/service-kit';
-import { type RunningDateGuard, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
-import { startFitness } from '@colonnade/service-kit/fitness';
+import {
+  createFolderDateStore,
+  type RunningDateGuard,
+  startDateGuard,
+} from '@colonnade/service-kit/date-guard';
+import { startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { createVitalsReader, withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
-import { type Alerts, createAlerts, raisingAlerts } from './alerts.ts';
+import { type AlertQueue, createAlertQueue, withAlerts } from './alerts.ts';
 import { createFileBackend, type LogBackend } from './backends/file.ts';
 import { createStdoutBackend } from './backends/stdout.ts';
 import { createWebhookBackend, type WebhookBackend } from './backends/webhook.ts';
-import { createBacklogWatch } from './backlog.ts';
+import { createBacklogMonitor } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { withMissingFiles } from './file/missing-files.ts';
-import { readShortfall } from './file/shortfall.ts';
+import { readRetentionShortfall } from './file/shortfall.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
-import { createKnownStretches, searchRoute } from './search.ts';
+import { createSearchRoute, createStretchCache } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 
-export type AuditSink = Running & { url: string; ingestUrl: string | undefined };
+export type AuditSink = RunningService & { url: string; ingestUrl: string | undefined };
 
 export type AuditSinkDeps = { logger: Logger };
 
@@ -50,11 +59,11 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const metrics = createMetrics('audit-sink');
   await using resources = new AsyncDisposableStack();
   const bus = resources.use(await connectService('audit-sink', config, logger, metrics));
-  const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
-  const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
+  const alerts: AlertQueue = createAlertQueue(bus, () => jobs.publishAlerts.wake());
+  const telemetry = withAlerts(createTelemetry(logger, metrics), alerts);
   const dateGuard = resources.use(await startLogDateGuard(config.logPath, logger));
-  const stretchCache = createKnownStretches();
-  const routes = [searchRoute(config, stretchCache, bus)];
+  const stretchCache = createStretchCache();
+  const routes = [createSearchRoute(config, stretchCache, bus)];
   const health = createHealth();
   const readHostVitals = createVitalsReader({
     folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
@@ -64,11 +73,11 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     ...dateGuard?.vitals(),
     ...(await withMissingFiles(config.logPath, await readHostVitals())),
     webhook_records: await telemetry.countWebhookRecords(),
-    ...(await readShortfall(config)),
+    ...(await readRetentionShortfall(config)),
   }));
   // Standing down moves only the searches, because a sink on another host writes another log.
   const fitness = resources.use(
-    startFitness({
+    startFitnessMonitor({
       service: SERVICE.name,
       role: config.logCopy ? 'copy' : 'log',
       hostName: config.hostName,
@@ -84,10 +93,10 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
 
-  const watch = createAuditWatch(logger, metrics);
+  const watch = createAuditTelemetry(logger, metrics);
   const openPolicyFilter = (policyFile: string | undefined): EventFilter | undefined => {
     if (policyFile === undefined) return undefined;
-    return filterBy(
+    return createPolicyFilter(
       resources.use(
         openPolicySource({ file: policyFile, strict: config.auditStrictPolicy, watch, flows: metrics }),
       ),
@@ -111,7 +120,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   // A backend that fails to close loses nothing, because its records were synced before they were acknowledged.
   resources.defer(async () => void (await Promise.allSettled(backends.map((backend) => backend.shutdown()))));
   const limits = { maxEvents: config.webhookMaxBacklog, maxShare: config.webhookMaxStreamPercent / 100 };
-  const backlog = createBacklogWatch(bus, { file, webhook }, limits, telemetry);
+  const backlog = createBacklogMonitor(bus, { file, webhook }, limits, telemetry);
   const { anchorMs } = config;
   const jobs = resources.use(
     startJobs(auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, telemetry }), metrics),
@@ -147,15 +156,15 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
 
 async function startLogDateGuard(logPath: string, logger: Logger): Promise<RunningDateGuard | undefined> {
   if (logPath === '-') return undefined;
-  const { dir, journal } = namesOf(logPath);
-  return await startDateGuard(rememberInFolder(dir, journal), logger);
+  const { dir, journal } = getLogFileNames(logPath);
+  return await startDateGuard(createFolderDateStore(dir, journal), logger);
 }
 
 function createLogBackend(
   config: AuditSinkConfig,
   deps: Parameters<typeof createFileBackend>[1],
   filter: EventFilter | undefined,
-  stretchCache: KnownStretches,
+  stretchCache: StretchCache,
 ): LogBackend {
   if (config.logPath === '-') return createStdoutBackend({ format: config.logFormat, filter }, deps);
   return createFileBackend(
@@ -185,7 +194,7 @@ function createWebhookIfConfigured(
   filter: EventFilter | undefined,
 ): WebhookBackend | undefined {
   if (config.webhookConfigFile === undefined) return undefined;
-  const poster = createReloadingPoster(config.webhookConfigFile, telemetry.kubeconfigBad);
+  const poster = createReloadingWebhookClient(config.webhookConfigFile, telemetry.kubeconfigBad);
   if (poster.isInClear) telemetry.credentialsInClear();
   return createWebhookBackend(
     {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createAuditWatch } from '@colonnade/audit';
+import { createAuditTelemetry } from '@colonnade/audit';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { createTelemetry } from './telemetry.ts';
 
 test('the series that alerts use start at 0', async () => {
   const logger = createLogger({ service: 'test', level: 'silent' });
   const metrics = createMetrics('audit-sink');
-  createAuditWatch(logger, metrics);
+  createAuditTelemetry(logger, metrics);
   createTelemetry(logger, metrics).beginsAtZero(['file', 'webhook']);
   const lines = (await metrics.render())
     .split('\n')

@@ -1,5 +1,5 @@
-import { AUDIT_BACKENDS, type ColonnadeError, GAP_REASONS, type Gap } from '@colonnade/contracts';
-import { type Logger, type Metrics, totalOf } from '@colonnade/service-kit';
+import { AUDIT_BACKENDS, type AuditGap, type ColonnadeError, GAP_REASONS } from '@colonnade/contracts';
+import { type Logger, type Metrics, sumCounter } from '@colonnade/service-kit';
 
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -85,7 +85,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       sizes.observe({ backend }, count);
       delays.observe({ backend }, Math.max(0, delayMs) / 1000);
     },
-    countWebhookRecords: () => totalOf(eventsTotal, { backend: 'webhook', outcome: 'taken' }),
+    countWebhookRecords: () => sumCounter(eventsTotal, { backend: 'webhook', outcome: 'taken' }),
     counted(backend: string, outcome: Outcome, count: number) {
       if (count > 0) eventsTotal.inc({ backend, outcome }, count);
     },
@@ -107,14 +107,14 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       failing.set({ backend }, 0);
       logger.info({ backend }, 'the backend is accepting events again');
     },
-    gapWritten(gap: Gap) {
+    gapWritten(gap: AuditGap) {
       gaps.inc({ backend: gap.backend, reason: gap.reason });
       dropped.inc({ backend: gap.backend, reason: gap.reason }, gap.count);
       const cause = `a gap record takes their place (${gap.reason}), which "colonnade audit find --verb gap" shows`;
       getFlow(gap.backend).dropped(gap.count, cause);
       logger.error({ ...gap }, 'gap record written');
     },
-    gapRefused(gap: Pick<Gap, 'backend' | 'from' | 'to'>) {
+    gapRefused(gap: Pick<AuditGap, 'backend' | 'from' | 'to'>) {
       failing.set({ backend: gap.backend }, 1);
       const reason = `records ${gap.from} to ${gap.to} are gone; set AUDIT_LOG_ACCEPT_GAP_TO to continue`;
       getFlow(gap.backend).failed(reason, Number.POSITIVE_INFINITY);

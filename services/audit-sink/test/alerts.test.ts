@@ -2,10 +2,16 @@ import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { type CloudEvent, decode, EVENTS_STREAM, subjectOfEvent, zCloudEvent } from '@colonnade/contracts';
+import {
+  type CloudEvent,
+  decode,
+  EVENTS_STREAM,
+  getExpectedEventSubject,
+  zCloudEvent,
+} from '@colonnade/contracts';
 import { toPlain } from '@colonnade/value';
-import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type PreparedSink, prepareSink, publishMany, readStream } from './support.ts';
 
@@ -22,7 +28,7 @@ describe('alerts on the bus', () => {
   const resources = new AsyncDisposableStack();
   before(async () => {
     sink = resources.use(await prepareSink({ auditWebhook: true }));
-    const webhook = resources.use(await startWebhook());
+    const webhook = resources.use(await startFakeWebhook());
     await webhook.stop();
     kubeconfig = await writeKubeconfig(sink.dir, { server: webhook.url });
   });
@@ -71,7 +77,7 @@ describe('alerts on the bus', () => {
       'backlog /audit/webhook',
     ]);
     for (const event of await readEvents())
-      assert.equal(subjectOfEvent(event), 'colonnade.events.v1.audit.alert');
+      assert.equal(getExpectedEventSubject(event), 'colonnade.events.v1.audit.alert');
     const backlog = (await readEvents()).find(({ data }) => (data as { alert: string }).alert === 'backlog');
     const { details } = toPlain(backlog?.data ?? null) as { details: { waiting: number; percent: number } };
     assert.ok(details.waiting >= 70 && details.percent >= 70, JSON.stringify(details));
@@ -94,7 +100,7 @@ describe('alerts on the bus', () => {
 
   test("an alert when the log's disk is full", { skip: skipWithoutMount() }, async () => {
     await using isolatedSink = await prepareSink();
-    await using disk = await smallDisk(2);
+    await using disk = await mountSmallDisk(2);
     await using _sink = await isolatedSink.start({ AUDIT_LOG_PATH: path.join(disk.path, 'audit.log') });
     await publishMany(isolatedSink.publisher, 'event', 40, 'x'.repeat(100_000));
     const alert = await waitFor(

@@ -4,17 +4,17 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import {
+  computeNextHead,
   findEvents,
   formatHeader,
   formatRecord,
-  nextHead,
+  type LogVerification,
   parseHeader,
   parseRecord,
-  type Verification,
   verifyLog,
 } from '@colonnade/audit-log';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { eventOf, type PreparedSink, prepareSink, publishMany, readIds } from './support.ts';
+import { buildAuditEvent, type PreparedSink, prepareSink, publishMany, readIds } from './support.ts';
 
 describe('the hash chain', () => {
   let sink: PreparedSink;
@@ -32,7 +32,7 @@ describe('the hash chain', () => {
   after(() => sink[Symbol.asyncDispose]());
 
   /** Tampers with a copy of the log and verifies the copy. */
-  const tamper = async (change: (log: string[], journal: string[]) => void): Promise<Verification> => {
+  const tamper = async (change: (log: string[], journal: string[]) => void): Promise<LogVerification> => {
     const dir = path.join(sink.dir, `tampered-${Math.random()}`);
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
     const log = path.join(dir, 'audit.log');
@@ -85,7 +85,7 @@ describe('the hash chain', () => {
   });
 
   test('locates a line added at the start or end, and hides it from searches', async () => {
-    const forged = JSON.stringify(eventOf('forged'));
+    const forged = JSON.stringify(buildAuditEvent('forged'));
     for (const [add, line] of [
       [(log: string[]) => log.push(forged), 101],
       [(log: string[]) => log.unshift(forged), 1],
@@ -240,7 +240,7 @@ describe('the hash chain over several files', () => {
   });
 
   test('reports a file without a journal, and hides it from searches', async () => {
-    const forged = `${JSON.stringify({ ...eventOf('forged') })}\n`;
+    const forged = `${JSON.stringify({ ...buildAuditEvent('forged') })}\n`;
     const problem = await findProblemAfter(async (dir) => {
       await writeFile(path.join(dir, 'audit-2020-01-01T00-00-00.000.log'), forged);
       const skipped: unknown[] = [];
@@ -352,7 +352,7 @@ function rebuildJournal(log: readonly string[], journal: string[], mapSeq = (seq
     const record = parseRecord(journal[i + 1] ?? '');
     assert.ok(record !== undefined);
     const seq = mapSeq(record.seq);
-    head = nextHead(head, { ...record, seq }, Buffer.from(line));
+    head = computeNextHead(head, { ...record, seq }, Buffer.from(line));
     end += Buffer.byteLength(line) + 1;
     journal[i + 1] = formatRecord({ ...record, seq, head, end }).trimEnd();
   }

@@ -1,8 +1,8 @@
 import { after, before, describe, test } from 'node:test';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
-import { type FlowSink, startFlow, startFlowSink } from './flow.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { type FlowSink, startEventFlow, startFlowSink } from './flow.ts';
 
-const KILLS = generatedCases(20, 3);
+const KILLS = getCaseCount(20, 3);
 
 describe('while records flow', () => {
   let sink: FlowSink;
@@ -12,7 +12,7 @@ describe('while records flow', () => {
   after(() => sink?.[Symbol.asyncDispose]());
 
   test(`kill -9 of the sink, ${KILLS} times`, async () => {
-    await using flow = startFlow(sink, 'kill');
+    await using flow = startEventFlow(sink, 'kill');
     for (let i = 0; i < KILLS; i += 1) {
       await flow.more(100);
       await sink.service.kill('SIGKILL');
@@ -22,7 +22,7 @@ describe('while records flow', () => {
   });
 
   test('nats-server is killed and restarted', async () => {
-    await using flow = startFlow(sink, 'nats');
+    await using flow = startEventFlow(sink, 'nats');
     for (let i = 0; i < 3; i += 1) {
       await flow.more(100);
       await sink.bus.nats.kill('SIGKILL');

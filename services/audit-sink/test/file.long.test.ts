@@ -7,10 +7,10 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { findEvents, verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM, type AuditEvent, encode, zAuditEvent } from '@colonnade/contracts';
-import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
+import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  eventOf,
+  buildAuditEvent,
   type PreparedSink,
   prepareSink,
   publish,
@@ -140,7 +140,7 @@ describe('the file', () => {
   test('a full disk stops acknowledgements and fails readiness, and the sink recovers on its own', {
     skip: skipWithoutMount(),
   }, async () => {
-    await using disk = await smallDisk(6);
+    await using disk = await mountSmallDisk(6);
     const filler = path.join(disk.path, 'filler');
     await writeFile(filler, Buffer.alloc(4 * 1024 * 1024));
     const { log, start, has } = await prepareLog(path.join(disk.path, 'audit'));
@@ -166,7 +166,7 @@ describe('the file', () => {
     const { log, start } = await prepareLog();
     {
       await using _running = await start({ AUDIT_LOG_FORMAT: 'legacy' });
-      await publish(sink.publisher, eventOf('legacy'));
+      await publish(sink.publisher, buildAuditEvent('legacy'));
       const line = await waitFor('it', async () =>
         (await readLines(log)).find((line) => line.includes('id="legacy"')),
       );
@@ -249,7 +249,7 @@ describe('the file', () => {
     const { start, has } = await prepareLog();
     await using _running = await start();
     const before = (await sink.deadLetters()).length;
-    const good = encode(zAuditEvent, eventOf('good'));
+    const good = encode(zAuditEvent, buildAuditEvent('good'));
     const text = Buffer.from(good).toString();
     const bad: [string | Uint8Array, string][] = [
       ['not JSON at all', 'not_json'],
@@ -283,7 +283,7 @@ describe('the file', () => {
       const ids = Array.from({ length: 1 + (i % 40) }, (_, index) => `list-${i}-${index}`);
       await publishList(
         sink.publisher,
-        ids.map((id) => eventOf(id, { userAgent: 'x'.repeat(3000) })),
+        ids.map((id) => buildAuditEvent(id, { userAgent: 'x'.repeat(3000) })),
       );
       expectedIds.push(...ids);
     }
@@ -297,7 +297,7 @@ describe('the file', () => {
     const { log, start, has } = await prepareLog();
     await using _running = await start();
     const nasty = 'a\nb\r\nc\u2028d\u2029e\u0085f\u0000g\t"\\ü😀<&>';
-    const event = eventOf('nasty', {
+    const event = buildAuditEvent('nasty', {
       level: 'RequestResponse',
       requestURI: nasty,
       verb: nasty,
@@ -312,7 +312,7 @@ describe('the file', () => {
     });
     await publish(sink.publisher, event);
     const pretty = JSON.stringify(
-      JSON.parse(Buffer.from(encode(zAuditEvent, eventOf('pretty'))).toString()),
+      JSON.parse(Buffer.from(encode(zAuditEvent, buildAuditEvent('pretty'))).toString()),
       null,
       2,
     );

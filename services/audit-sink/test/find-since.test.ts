@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { chmod, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { createMatcher, findEvents, type Query, type Skipped } from '@colonnade/audit-log';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { type AuditLogQuery, createEventMatcher, findEvents, type SkippedLines } from '@colonnade/audit-log';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { cacheLatestTimes } from '../src/file/prune.ts';
-import { openSearchedLog, type SearchedLog, type Sort, timeOf } from './search-log.ts';
+import { type EventKind, openSearchableLog, type SearchableLog, seqToTimestamp } from './search-log.ts';
 
-const reads = (count: number) => Array<Sort>(count).fill('read');
+const reads = (count: number) => Array<EventKind>(count).fill('read');
 
-async function find(log: SearchedLog, query: Query) {
-  const skipped: Skipped[] = [];
+async function find(log: SearchableLog, query: AuditLogQuery) {
+  const skipped: SkippedLines[] = [];
   const found = await Array.fromAsync(
     findEvents(log.file, query, { onSkipped: (entry) => skipped.push(entry) }),
   );
@@ -22,11 +22,11 @@ async function edit(file: string, change: (text: string) => string): Promise<voi
   await writeFile(file, change(await readFile(file, 'utf8')));
 }
 
-function cacheTimes(log: SearchedLog): Promise<void> {
+function cacheTimes(log: SearchableLog): Promise<void> {
   return cacheLatestTimes(log.names, new AbortController().signal);
 }
 
-const anyEventKind = fc.constantFrom<Sort>(
+const anyEventKind = fc.constantFrom<EventKind>(
   'read',
   'imported',
   'fromFastClock',
@@ -57,7 +57,7 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
     fc.boolean(),
     anyDamage,
     async (batches, starts, compresses, damage) => {
-      await using log = await openSearchedLog();
+      await using log = await openSearchableLog();
       for (const { before, messages, after, rotates, caches } of batches) {
         await log.write([...reads(before), ...messages, ...reads(after)]);
         if (rotates) await log.rotate();
@@ -71,9 +71,9 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
       }
       if (batches.at(-1)?.caches) await cacheTimes(log);
       const unfiltered = await find(log, {});
-      for (const since of starts.map(timeOf)) {
+      for (const since of starts.map(seqToTimestamp)) {
         const { found, skipped } = await find(log, { since });
-        const matches = createMatcher({ since });
+        const matches = createEventMatcher({ since });
         assert.deepEqual(
           found,
           unfiltered.found.filter(({ event }) => matches(event)),
@@ -82,23 +82,23 @@ test('a search with a start time finds exactly what a full scan finds, whatever 
       }
     },
   );
-  await fc.assert(property, { numRuns: generatedCases(400) });
+  await fc.assert(property, { numRuns: getCaseCount(400) });
 });
 
 test('it does not verify older lines, but reports a recent line that was backdated', async () => {
-  await using log = await openSearchedLog();
+  await using log = await openSearchableLog();
   await log.write(reads(200));
-  const since = timeOf(190);
-  await edit(log.file, (text) => text.replace(timeOf(187), timeOf(1)));
+  const since = seqToTimestamp(190);
+  await edit(log.file, (text) => text.replace(seqToTimestamp(187), seqToTimestamp(1)));
   const { found, skipped } = await find(log, { since });
   assert.deepEqual([found.length, skipped], [11, []]);
-  await edit(log.file, (text) => text.replace(since, timeOf(1)));
+  await edit(log.file, (text) => text.replace(since, seqToTimestamp(1)));
   assert.deepEqual((await find(log, { since })).skipped, [{ file: 'audit.log', lines: 1 }]);
 });
 
 /** Returns a log whose first 100 records are in a rotated file that the cache knows. */
-async function openRotated(first: Sort = 'read') {
-  const log = await openSearchedLog();
+async function openRotated(first: EventKind = 'read') {
+  const log = await openSearchableLog();
   await log.write([first, ...reads(99)]);
   await log.rotate();
   await log.write(reads(100));
@@ -112,9 +112,9 @@ async function openRotated(first: Sort = 'read') {
 
 test('it does not read an older rotated file, unless that file was edited or the cache is damaged', async () => {
   await using log = await openRotated();
-  const findSkipped = async () => (await find(log, { since: timeOf(190) })).skipped.length;
+  const findSkipped = async () => (await find(log, { since: seqToTimestamp(190) })).skipped.length;
   assert.equal((await stat(log.names.times)).mode & 0o777, 0o640);
-  await edit(log.rotated, (text) => text.replace(timeOf(5), timeOf(195)));
+  await edit(log.rotated, (text) => text.replace(seqToTimestamp(5), seqToTimestamp(195)));
   assert.equal(await findSkipped(), 1);
   await utimes(log.rotated, 1, 1);
   assert.equal(await findSkipped(), 0);
@@ -125,7 +125,7 @@ test('it does not read an older rotated file, unless that file was edited or the
 test('it finds a record from a fast clock in a file that was rotated long before', async () => {
   for (const kind of ['fromFastClock', 'withOffset', 'oddTime'] as const) {
     await using log = await openRotated(kind);
-    assert.equal((await find(log, { since: timeOf(170) })).found[0]?.event.auditID, '1');
+    assert.equal((await find(log, { since: seqToTimestamp(170) })).found[0]?.event.auditID, '1');
   }
 });
 
@@ -133,5 +133,5 @@ test('a cache with wrong times cannot hide the records that were stored since', 
   await using log = await openRotated();
   await edit(log.names.times, (text) => text.replace(/:[\d.]+\}/u, ':1.0}'));
   assert.match(await readFile(log.names.times, 'utf8'), /:1\.0\}/u);
-  assert.equal((await find(log, { since: timeOf(100) })).found[0]?.event.auditID, '100');
+  assert.equal((await find(log, { since: seqToTimestamp(100) })).found[0]?.event.auditID, '100');
 });

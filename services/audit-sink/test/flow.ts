@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { verifyLog } from '@colonnade/audit-log';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
-import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { eventOf, type PreparedSink, prepareSink, publish, readIds } from './support.ts';
+import { buildAuditEvent, type PreparedSink, prepareSink, publish, readIds } from './support.ts';
 
 /** The minimum file size is 1 MB, so with this padding the log rotates every few hundred events. */
 const PADDING = 'p'.repeat(3000);
 const WAIT_OPTIONS = { limitMs: 30_000, everyMs: 200 };
 
 /** Publishes steadily until it is stopped. Only records that the stream acknowledged count. */
-export function startFlow(sink: PreparedSink, prefix: string, concurrency = 8) {
+export function startEventFlow(sink: PreparedSink, prefix: string, concurrency = 8) {
   const acknowledged: string[] = [];
   let running = true;
   let number = 0;
@@ -20,7 +20,7 @@ export function startFlow(sink: PreparedSink, prefix: string, concurrency = 8) {
       number += 1;
       const id = `${prefix}-${number}`;
       // An unacknowledged record may or may not be stored, so the next attempt uses a new one.
-      const stored = await publish(sink.publisher, eventOf(id, { userAgent: PADDING })).catch(
+      const stored = await publish(sink.publisher, buildAuditEvent(id, { userAgent: PADDING })).catch(
         () => undefined,
       );
       if (stored !== undefined) acknowledged.push(id);
@@ -49,7 +49,7 @@ export function startFlow(sink: PreparedSink, prefix: string, concurrency = 8) {
 
 export type FlowSink = PreparedSink & {
   service: ServiceProcess;
-  webhook: Awaited<ReturnType<typeof startWebhook>>;
+  webhook: Awaited<ReturnType<typeof startFakeWebhook>>;
   /**
    * Waits until these records have reached the file and the webhook, then asserts that each appears in the file once
    * and that the chain is intact.
@@ -70,7 +70,7 @@ export async function startFlowSink(overrides: Record<string, string> = {}): Pro
       maxFileBytes: 512 * 1024 * 1024,
     }),
   );
-  const webhook = stack.use(await startWebhook());
+  const webhook = stack.use(await startFakeWebhook());
   const env: Record<string, string> = {
     ...sink.env,
     AUDIT_LOG_MAXSIZE: '1',

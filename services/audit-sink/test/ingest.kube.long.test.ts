@@ -3,18 +3,18 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { canonicalText, type ValueObject } from '@colonnade/value';
+import { stringifyCanonical, type ValueObject } from '@colonnade/value';
 import { AUDIT_KUBE_STEPS } from '../../../packages/cli/test/steps/audit-kube.ts';
-import { bundledCli, type Cli, testSteps } from '../../../packages/cli/test/support.ts';
-import { makeAuthority } from '../../../test/support/certificates.ts';
+import { createBundledCli, type TestCli, testSteps } from '../../../packages/cli/test/support.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
 import { writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { freePort } from '../../../test/support/free-port.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { kubectlFor } from '../../../test/support/kubectl.ts';
+import { createKubectlShell } from '../../../test/support/kubectl.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { normalise, parseLoosely } from '../src/ingest/parse-list.ts';
-import { eventOf, type PreparedSink, prepareSink, readLines } from './support.ts';
+import { normalizeValue, parseLoosely } from '../src/ingest/parse-list.ts';
+import { buildAuditEvent, type PreparedSink, prepareSink, readLines } from './support.ts';
 
 /** Covers every level, and the stages of long-running requests. */
 const POLICY = `
@@ -72,7 +72,7 @@ const ENCODED = Buffer.from(PASSWORD).toString('base64');
 async function useCredentials(kube: Kube): Promise<string> {
   const secret = (name: string) =>
     JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: { name }, stringData: { key: PASSWORD } });
-  const shell = await kubectlFor(kube);
+  const shell = await createKubectlShell(kube);
   await shell(`
     kubectl create namespace credentials
     kubectl -n credentials create secret generic created --from-literal=key=${PASSWORD}
@@ -115,17 +115,17 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   let startSink: () => Promise<AsyncDisposable>;
   let running: AsyncDisposable;
   let kube: Kube;
-  let cli: Cli;
+  let cli: TestCli;
   let kubeconfig: string;
   before(async () => {
     sink = resources.use(
       await prepareSink({ maxAuditBytes: 64 * 1024 * 1024, maxFileBytes: 256 * 1024 * 1024 }),
     );
-    cli = resources.use(await bundledCli({ COLONNADE_AUDIT_LOG: sink.logPath }));
-    const authority = await makeAuthority(sink.dir, 'ingest');
+    cli = resources.use(await createBundledCli({ COLONNADE_AUDIT_LOG: sink.logPath }));
+    const authority = await createTestAuthority(sink.dir, 'ingest');
     const server = await authority.issue('sink');
     const client = await authority.issue('kube-apiserver');
-    const port = await freePort();
+    const port = await findFreePort();
     startSink = () =>
       sink.start({
         INGEST_PORT: String(port),
@@ -185,7 +185,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
 
   test('its own log matches what it sends to the ingest endpoint, event by event', async () => {
     await useKube(kube);
-    await (await kubectlFor(kube))('kubectl get --raw /version --as=impersonated');
+    await (await createKubectlShell(kube))('kubectl get --raw /version --as=impersonated');
     await waitFor('all of their events', assertEqualLogs, WAIT_OPTIONS);
     const events = await readSinkEvents();
     assert.ok(events.length > 100, `only ${events.length} events`);
@@ -290,7 +290,9 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   test('an import reads files as people save them, and names what it cannot read', async () => {
     const line = (second: number) =>
       JSON.stringify(
-        eventOf('chosen-by-a-client', { requestReceivedTimestamp: `2026-01-31T12:00:0${second}.000000Z` }),
+        buildAuditEvent('chosen-by-a-client', {
+          requestReceivedTimestamp: `2026-01-31T12:00:0${second}.000000Z`,
+        }),
       );
     const torn = await runImport(await save('a.log', `\ufeff${line(1)}\r\n\r\n${line(2).slice(0, 50)}`));
     assert.deepEqual([torn.code, torn.added, torn.unreadable], [8, 1, 1]);
@@ -305,7 +307,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   });
 
   test('an event that does not reach the log is not counted as added', async () => {
-    const huge = eventOf('huge', { userAgent: 'x'.repeat(5 * 1024 * 1024) });
+    const huge = buildAuditEvent('huge', { userAgent: 'x'.repeat(5 * 1024 * 1024) });
     const { code, added, still_missing, stderr } = await runImport(
       await save('huge.log', JSON.stringify(huge)),
       '--wait',
@@ -321,7 +323,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
  * same way.
  */
 function parseLine(line: string): ValueObject {
-  return normalise(parseLoosely(line), 500) as ValueObject;
+  return normalizeValue(parseLoosely(line), 500) as ValueObject;
 }
 
 /** Serializes an event without the annotations that audit-sink adds, and without the parts that it may mask. */
@@ -335,5 +337,5 @@ function toComparableText(event: ValueObject): string {
     ...others
   } = (annotations ?? {}) as ValueObject;
   const comparable = Object.keys(others).length > 0 ? { ...rest, annotations: others } : rest;
-  return canonicalText(comparable);
+  return stringifyCanonical(comparable);
 }

@@ -3,9 +3,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import type { AuditEvent } from '@colonnade/contracts';
-import { type Certificate, makeAuthority } from '../../../test/support/certificates.ts';
+import { type CertificateFiles, createTestAuthority } from '../../../test/support/certificates.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { eventOf, type PreparedSink, prepareSink, readIds, readLines } from './support.ts';
+import { buildAuditEvent, type PreparedSink, prepareSink, readIds, readLines } from './support.ts';
 
 const TOKEN = 'a-token-for-the-api-server';
 
@@ -20,11 +20,11 @@ describe('the ingest endpoint', () => {
   let url: string;
   let ca: Buffer;
   let tlsFiles: string[];
-  let certificates: Record<'named' | 'unnamed' | 'foreign', Certificate>;
+  let certificates: Record<'named' | 'unnamed' | 'foreign', CertificateFiles>;
   before(async () => {
     sink = await prepareSink();
-    const authority = await makeAuthority(sink.dir, 'ours');
-    const foreignAuthority = await makeAuthority(sink.dir, 'theirs');
+    const authority = await createTestAuthority(sink.dir, 'ours');
+    const foreignAuthority = await createTestAuthority(sink.dir, 'theirs');
     const server = await authority.issue('sink');
     certificates = {
       named: await authority.issue('kube-apiserver'),
@@ -48,7 +48,7 @@ describe('the ingest endpoint', () => {
 
   type SendOptions = {
     token?: string | null;
-    certificate?: Certificate;
+    certificate?: CertificateFiles;
     method?: string;
     headers?: Record<string, string>;
   };
@@ -85,9 +85,9 @@ describe('the ingest endpoint', () => {
   const waitUntilLogged = (id: string) => waitFor(id, async () => (await readIds(sink.logPath)).includes(id));
 
   test('stores events sent with the token or an accepted certificate, in the format of the log', async () => {
-    assert.equal((await send(encodeEventList(eventOf('by-token')))).status, 200);
+    assert.equal((await send(encodeEventList(buildAuditEvent('by-token')))).status, 200);
     const namedClient = { token: null, certificate: certificates.named };
-    assert.equal((await send(encodeEventList(eventOf('by-certificate')), namedClient)).status, 200);
+    assert.equal((await send(encodeEventList(buildAuditEvent('by-certificate')), namedClient)).status, 200);
     await waitUntilLogged('by-token');
     await waitUntilLogged('by-certificate');
     const [line] = await readLines(sink.logPath);
@@ -102,7 +102,7 @@ describe('the ingest endpoint', () => {
       await writeFile(file, 'not PEM');
       process.emit('SIGHUP');
       await writeFile(file, pem);
-      const sent = await send(encodeEventList(eventOf(`hangup-${index}`)), {
+      const sent = await send(encodeEventList(buildAuditEvent(`hangup-${index}`)), {
         token: null,
         certificate: certificates.named,
       });
@@ -112,7 +112,7 @@ describe('the ingest endpoint', () => {
   });
 
   test('takes the cluster from the URL, whatever the event claims', async () => {
-    await send(encodeEventList(eventOf('claims', { annotations: { 'colonnade/cluster': 'prod' } })));
+    await send(encodeEventList(buildAuditEvent('claims', { annotations: { 'colonnade/cluster': 'prod' } })));
     await waitUntilLogged('claims');
     assert.match((await readLines(sink.logPath)).at(-1) ?? '', /"colonnade\/cluster":"default"/u);
   });
@@ -130,7 +130,7 @@ describe('the ingest endpoint', () => {
   });
 
   test('rejects everyone else', async () => {
-    const list = encodeEventList(eventOf('forged'));
+    const list = encodeEventList(buildAuditEvent('forged'));
     for (const options of [
       { token: null },
       { token: 'wrong' },
@@ -144,9 +144,9 @@ describe('the ingest endpoint', () => {
   });
 
   test('stores a resent list only once', async () => {
-    const list = encodeEventList(eventOf('again-1'), eventOf('again-2'));
+    const list = encodeEventList(buildAuditEvent('again-1'), buildAuditEvent('again-2'));
     for (let i = 0; i < 3; i += 1) assert.equal((await send(list)).status, 200);
-    await send(encodeEventList(eventOf('after-again')));
+    await send(encodeEventList(buildAuditEvent('after-again')));
     await waitUntilLogged('after-again');
     const ids = await readIds(sink.logPath);
     assert.equal(ids.filter((id) => id.startsWith('again-')).length, 2);
@@ -154,8 +154,10 @@ describe('the ingest endpoint', () => {
 
   test('treats events that differ in any way as distinct, even with the same Audit-ID', async () => {
     const stages = ['RequestReceived', 'ResponseStarted', 'ResponseComplete'] as const;
-    await send(encodeEventList(...stages.map((stage) => eventOf('same-id', { stage }))));
-    await send(encodeEventList(eventOf('same-id', { stageTimestamp: '2026-01-31T12:00:01.000000Z' })));
+    await send(encodeEventList(...stages.map((stage) => buildAuditEvent('same-id', { stage }))));
+    await send(
+      encodeEventList(buildAuditEvent('same-id', { stageTimestamp: '2026-01-31T12:00:01.000000Z' })),
+    );
     await waitFor(
       'all four',
       async () => (await readIds(sink.logPath)).filter((id) => id === 'same-id').length === 4,
@@ -166,17 +168,22 @@ describe('the ingest endpoint', () => {
     ['no JSON', 'nonsense', {}, 400],
     ['invalid UTF-8', Buffer.from([0x7b, 0xff, 0x7d]), {}, 400],
     ['nothing', '', {}, 400],
-    ['a single event', JSON.stringify(eventOf('single')), {}, 400],
+    ['a single event', JSON.stringify(buildAuditEvent('single')), {}, 400],
     [
       'another version',
-      encodeEventList(eventOf('x')).replace('audit.k8s.io/v1', 'audit.k8s.io/v1beta1'),
+      encodeEventList(buildAuditEvent('x')).replace('audit.k8s.io/v1', 'audit.k8s.io/v1beta1'),
       {},
       400,
     ],
     ['items that are not a list', '{"kind":"EventList","apiVersion":"audit.k8s.io/v1","items":7}', {}, 400],
     ['a GET', '', { method: 'GET' }, 405],
-    ['another type', encodeEventList(eventOf('x')), { headers: { 'content-type': 'application/yaml' } }, 415],
-    ['an encoding', encodeEventList(eventOf('x')), { headers: { 'content-encoding': 'gzip' } }, 415],
+    [
+      'another type',
+      encodeEventList(buildAuditEvent('x')),
+      { headers: { 'content-type': 'application/yaml' } },
+      415,
+    ],
+    ['an encoding', encodeEventList(buildAuditEvent('x')), { headers: { 'content-encoding': 'gzip' } }, 415],
     ['more than the limit', `"${'x'.repeat(9 * 1024 * 1024)}"`, {}, 413],
   ];
   for (const [name, body, options, status] of refused) {
@@ -185,7 +192,7 @@ describe('the ingest endpoint', () => {
 
   test('a token holder can add records with any content, but cannot read, change or remove any', async () => {
     const user = { username: 'crypto-kms', groups: ['colonnade:services'] };
-    assert.equal((await send(encodeEventList(eventOf('claimed', { user })))).status, 200);
+    assert.equal((await send(encodeEventList(buildAuditEvent('claimed', { user })))).status, 200);
     await waitUntilLogged('claimed');
     const before = await readLines(sink.logPath);
     for (const method of ['GET', 'PUT', 'PATCH', 'DELETE']) {
@@ -198,8 +205,10 @@ describe('the ingest endpoint', () => {
 
   test('keeps an invalid item as a dead letter, and stores the others', async () => {
     const before = (await sink.deadLetters()).length;
-    const { stage: _stage, ...withoutStage } = eventOf('no-stage');
-    const response = await send(encodeEventList(eventOf('good-1'), withoutStage, eventOf('good-2')));
+    const { stage: _stage, ...withoutStage } = buildAuditEvent('no-stage');
+    const response = await send(
+      encodeEventList(buildAuditEvent('good-1'), withoutStage, buildAuditEvent('good-2')),
+    );
     assert.equal(response.status, 200);
     assert.deepEqual(JSON.parse(response.body), { stored: 2, dead: 1 });
     await waitUntilLogged('good-2');
@@ -213,7 +222,7 @@ describe('the ingest endpoint', () => {
   test('drops the bodies of an event that is too large for a message, and marks it truncated', async () => {
     const requestObject = { data: 'x'.repeat(5 * 1024 * 1024) };
     assert.equal(
-      (await send(encodeEventList(eventOf('huge', { level: 'Request', requestObject })))).status,
+      (await send(encodeEventList(buildAuditEvent('huge', { level: 'Request', requestObject })))).status,
       200,
     );
     await waitUntilLogged('huge');
@@ -227,7 +236,11 @@ describe('the ingest endpoint', () => {
   test('drops bodies but no events from a list that is too large', async () => {
     const body = (bytes: number) =>
       ({ level: 'Request', requestObject: { data: 'x'.repeat(bytes) } }) as const;
-    const events = [eventOf('before', body(10)), eventOf('9-MB', body(9 * 1024 * 1024)), eventOf('behind')];
+    const events = [
+      buildAuditEvent('before', body(10)),
+      buildAuditEvent('9-MB', body(9 * 1024 * 1024)),
+      buildAuditEvent('behind'),
+    ];
     const response = await send(encodeEventList(...events));
     assert.deepEqual([response.status, JSON.parse(response.body)], [200, { stored: 3, dead: 0 }]);
     await waitUntilLogged('behind');
@@ -242,7 +255,8 @@ describe('the ingest endpoint', () => {
     const before = (await sink.deadLetters()).length;
     const userAgent = 'x'.repeat(5 * 1024 * 1024);
     assert.equal(
-      (await send(encodeEventList(eventOf('agent', { userAgent }), eventOf('beside')))).status,
+      (await send(encodeEventList(buildAuditEvent('agent', { userAgent }), buildAuditEvent('beside'))))
+        .status,
       200,
     );
     await waitUntilLogged('beside');
@@ -253,8 +267,8 @@ describe('the ingest endpoint', () => {
 
   test('normalizes bodies that a strict parser rejects instead of dropping them', async () => {
     const hard = encodeEventList(
-      eventOf('hard', { level: 'Request', requestObject: { x: 'HERE' } }),
-      eventOf('easy'),
+      buildAuditEvent('hard', { level: 'Request', requestObject: { x: 'HERE' } }),
+      buildAuditEvent('easy'),
     );
     const deep = '['.repeat(600) + ']'.repeat(600);
     for (const [i, body] of [
@@ -281,7 +295,7 @@ describe('the ingest endpoint', () => {
 
   test('responds with 503 while the bus is down, and with 200 once the stream has the events', async () => {
     await sink.bus.nats.kill('SIGKILL');
-    const list = encodeEventList(eventOf('away'));
+    const list = encodeEventList(buildAuditEvent('away'));
     const response = await send(list);
     assert.equal(response.status, 503);
     await sink.bus.nats.restart();

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { namesOf, parseHeader, parseRecord, verifyLog } from '@colonnade/audit-log';
+import { getLogFileNames, parseHeader, parseRecord, verifyLog } from '@colonnade/audit-log';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { startJobs } from '@colonnade/service-kit/jobs';
-import type { Behaviour } from '../../../test/support/fake-webhook.ts';
-import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
+import type { WebhookBehavior } from '../../../test/support/fake-webhook.ts';
+import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createFileBackend } from '../src/backends/file.ts';
 import { auditSinkJobs } from '../src/jobs.ts';
 import { createTelemetry } from '../src/telemetry.ts';
-import { type FlowSink, startFlow, startFlowSink } from './flow.ts';
+import { type FlowSink, startEventFlow, startFlowSink } from './flow.ts';
 import { prepareSink, publishMany, readIds } from './support.ts';
 
 describe('while records flow', () => {
@@ -33,7 +33,7 @@ describe('while records flow', () => {
    * has them.
    */
   const restoreLogs = async () => {
-    const names = namesOf(sink.logPath);
+    const names = getLogFileNames(sink.logPath);
     for (const { stamp, log, gz, journal } of await names.list()) {
       if (journal === undefined || log !== undefined || gz !== undefined) continue;
       const [header = '', ...records] = (await readFile(journal, 'utf8')).trimEnd().split('\n');
@@ -50,7 +50,7 @@ describe('while records flow', () => {
   };
 
   test('SIGHUP is sent repeatedly', async () => {
-    await using flow = startFlow(sink, 'hangup');
+    await using flow = startEventFlow(sink, 'hangup');
     for (let i = 0; i < 40; i += 1) {
       await flow.more(10);
       await sink.service.kill('SIGHUP');
@@ -59,7 +59,7 @@ describe('while records flow', () => {
   });
 
   test('the log is moved away, with and without SIGHUP', async () => {
-    await using flow = startFlow(sink, 'moved');
+    await using flow = startEventFlow(sink, 'moved');
     for (let i = 0; i < 20; i += 1) {
       await flow.more(20);
       const movedPath = path.join(sink.dir, `moved-${i}`);
@@ -93,7 +93,7 @@ describe('while records flow', () => {
   }
 
   test('the log is deleted', async () => {
-    await using flow = startFlow(sink, 'deleted');
+    await using flow = startEventFlow(sink, 'deleted');
     const before = removedLogs.size;
     for (let i = 0; i < 20; i += 1) {
       await flow.more(20);
@@ -104,7 +104,7 @@ describe('while records flow', () => {
     await sink.expectAll(await flow.stop(), restoreLogs);
   });
 
-  const misbehaviors: Record<string, Behaviour> = {
+  const misbehaviors: Record<string, WebhookBehavior> = {
     'answers 500': (_ids, response) => void response.writeHead(500).end(),
     'answers 429': (_ids, response) => void response.writeHead(429, { 'retry-after': '0' }).end(),
     'answers 400 to whole lists': (ids, response) => {
@@ -117,7 +117,7 @@ describe('while records flow', () => {
     'is slow': async () => new Promise((resolve) => setTimeout(resolve, 300)),
   };
   test('the webhook is down, slow, and answers 500, 429, 400 and half a response', async () => {
-    await using flow = startFlow(sink, 'webhook');
+    await using flow = startEventFlow(sink, 'webhook');
     for (const behavior of Object.values(misbehaviors)) {
       const lists = sink.webhook.lists.length;
       sink.webhook.behave(behavior);
@@ -138,14 +138,14 @@ describe('while records flow', () => {
 
 test('while records flow, the disk is full for a while', { skip: skipWithoutMount() }, async () => {
   // The disk is too large for the records to fill, even on a slow machine, so only the filler file can do that.
-  await using disk = await smallDisk(192);
+  await using disk = await mountSmallDisk(192);
   const filler = path.join(disk.path, 'filler');
   await writeFile(filler, Buffer.alloc(186 * 1024 * 1024));
   await using sink = await startFlowSink({
     AUDIT_LOG_PATH: path.join(disk.path, 'audit', 'audit.log'),
     AUDIT_LOG_COMPRESS: 'false',
   });
-  await using flow = startFlow(sink, 'full', 4);
+  await using flow = startEventFlow(sink, 'full', 4);
   const fetchReadyStatus = async () => (await fetch(`${sink.service.url}/readyz`)).status;
   for (let i = 0; i < 2; i += 1) {
     const isFull = async () => /ENOSPC/u.test(await (await fetch(`${sink.service.url}/readyz`)).text());

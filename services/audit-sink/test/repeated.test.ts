@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM, auditSubject, encode, startCall, zAuditEvent } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { eventOf, type PreparedSink, prepareSink, readIds } from './support.ts';
+import { buildAuditEvent, type PreparedSink, prepareSink, readIds } from './support.ts';
 
 /** A publisher whose acknowledgement was lost resends the message with the same ID. */
 describe('a record that is resent after a NATS restart', () => {
@@ -19,7 +19,7 @@ describe('a record that is resent after a NATS restart', () => {
       {
         subject: auditSubject('pillar-api'),
         msgId,
-        payload: encode(zAuditEvent, eventOf(id)),
+        payload: encode(zAuditEvent, buildAuditEvent(id)),
         allowDuplicate: true,
       },
       startCall(5000),

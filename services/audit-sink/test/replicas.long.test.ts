@@ -3,23 +3,23 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { type AuditEvent, auditFileConsumer, auditWebhookConsumer } from '@colonnade/contracts';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
-import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { eventOf, type PreparedSink, prepareSink, publish, readLines } from './support.ts';
+import { buildAuditEvent, type PreparedSink, prepareSink, publish, readLines } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 30_000, everyMs: 100 };
 const BATCH = 100;
 
 /** Two processes share a consumer and a directory. `hasty` gives up on a dead webhook much sooner than `patient`. */
 let sink: PreparedSink;
-let webhook: Awaited<ReturnType<typeof startWebhook>>;
+let webhook: Awaited<ReturnType<typeof startFakeWebhook>>;
 let hasty: ServiceProcess;
 const resources = new AsyncDisposableStack();
 const seqs = new Map<string, number>();
 
 before(async () => {
   sink = resources.use(await prepareSink({ auditWebhook: true }));
-  webhook = resources.use(await startWebhook());
+  webhook = resources.use(await startFakeWebhook());
   await webhook.stop();
   const kubeconfig = await writeKubeconfig(sink.dir, { server: webhook.url });
   const startReplica = async (name: string, maxBacklog: string) =>
@@ -54,7 +54,7 @@ after(() => resources.disposeAsync());
 const store = async (prefix: string, count: number) => {
   for (let i = 0; i < count; i += 1) {
     const id = `${prefix}-${i}`;
-    seqs.set(id, await publish(sink.publisher, eventOf(id)));
+    seqs.set(id, await publish(sink.publisher, buildAuditEvent(id)));
   }
 };
 

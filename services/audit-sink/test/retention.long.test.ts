@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { AUDIT_STREAM, type AuditEvent } from '@colonnade/contracts';
-import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { startFakeWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  eventOf,
+  buildAuditEvent,
   type PreparedSink,
   prepareSink,
   publish,
@@ -39,7 +39,7 @@ describe('a webhook that stays dead', () => {
   });
   const prepare = async (options: Parameters<typeof prepareSink>[0]) => {
     const sink: PreparedSink = await prepareSink({ auditWebhook: true, ...options });
-    const webhook = await startWebhook();
+    const webhook = await startFakeWebhook();
     resources.push(sink, webhook);
     await webhook.stop();
     const kubeconfig = await writeKubeconfig(sink.dir, { server: webhook.url });
@@ -53,7 +53,7 @@ describe('a webhook that stays dead', () => {
     await using running = await start({ AUDIT_WEBHOOK_MAX_BACKLOG: '400' });
     const seqs = new Map<string, number>();
     for (let i = 0; i < 1000; i += 1)
-      seqs.set(`event-${i}`, await publish(sink.publisher, eventOf(`event-${i}`)));
+      seqs.set(`event-${i}`, await publish(sink.publisher, buildAuditEvent(`event-${i}`)));
     const countSkipped = async () =>
       (await readGaps(sink.logPath)).reduce((sum, { count }) => sum + count, 0);
     await waitFor('less than the limit to wait', async () => (await countSkipped()) >= 600, WAIT_OPTIONS);

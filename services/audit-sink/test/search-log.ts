@@ -1,17 +1,17 @@
 import path from 'node:path';
-import { type EventFilter, type KnownStretches, namesOf } from '@colonnade/audit-log';
+import { type EventFilter, getLogFileNames, type StretchCache } from '@colonnade/audit-log';
 import type { Delivery } from '@colonnade/bus';
 import { AUDIT_DRY_RUN } from '@colonnade/contracts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { planBatch } from '../src/file/plan.ts';
-import { recover } from '../src/file/recover.ts';
-import { createWriter } from '../src/file/writer.ts';
-import { createKnownStretches } from '../src/search.ts';
+import { recoverLog } from '../src/file/recover.ts';
+import { createLogWriter } from '../src/file/writer.ts';
+import { createStretchCache } from '../src/search.ts';
 
 const REVEAL = { verb: 'create', objectRef: { resource: 'pillars', subresource: 'reveal' } };
 
 /** The fields in which each kind of event differs from a plain read. */
-export const SORTS = {
+export const EVENT_KINDS = {
   read: {},
   change: { verb: 'update' },
   reveal: REVEAL,
@@ -21,20 +21,20 @@ export const SORTS = {
   dryRun: { verb: 'update', annotations: { [AUDIT_DRY_RUN]: 'true' } },
   revealOverBus: { ...REVEAL, requestURI: 'bus' },
   imported: { stageTimestamp: '2020-01-01T00:00:00.000Z' },
-  fromFastClock: { stageTimestamp: timeOf(400) },
+  fromFastClock: { stageTimestamp: seqToTimestamp(400) },
   withOffset: { stageTimestamp: '2025-12-31T20:00:00-05:00' },
   oddTime: { stageTimestamp: ['Jan 1 2026 00:30 GMT'] },
   oddStatus: { responseStatus: { code: { toString: 1, valueOf: 1 } } },
   noEvent: { kind: 'Other' },
 };
-export type Sort = keyof typeof SORTS;
+export type EventKind = keyof typeof EVENT_KINDS;
 
 /** Returns the timestamp for a sequence number. Records are ten seconds apart. */
-export function timeOf(seq: number): string {
+export function seqToTimestamp(seq: number): string {
   return new Date(Date.UTC(2026, 0, 1) + seq * 10_000).toISOString();
 }
 
-function buildEvent(seq: number, kind: Sort): object {
+function buildEvent(seq: number, kind: EventKind): object {
   return {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
@@ -42,30 +42,30 @@ function buildEvent(seq: number, kind: Sort): object {
     auditID: `${seq}`,
     stage: 'ResponseComplete',
     requestURI: '/',
-    stageTimestamp: timeOf(seq),
-    ...SORTS[kind],
+    stageTimestamp: seqToTimestamp(seq),
+    ...EVENT_KINDS[kind],
   };
 }
 
-function buildDelivery(seq: number, kinds: Sort | Sort[]): Delivery {
+function buildDelivery(seq: number, kinds: EventKind | EventKind[]): Delivery {
   const message = Array.isArray(kinds)
     ? { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items: kinds.map((kind) => buildEvent(seq, kind)) }
     : buildEvent(seq, kinds);
-  const storedAtNs = BigInt(Date.parse(timeOf(seq))) * 1_000_000n;
+  const storedAtNs = BigInt(Date.parse(seqToTimestamp(seq))) * 1_000_000n;
   return { seq, storedAtNs, payload: Buffer.from(JSON.stringify(message)) } as Partial<Delivery> as Delivery;
 }
 
-export type SearchedLog = Awaited<ReturnType<typeof openSearchedLog>>;
+export type SearchableLog = Awaited<ReturnType<typeof openSearchableLog>>;
 
 /** Opens a log with the real writer but no bus. `known` is the cache that the writer fills. */
-export async function openSearchedLog() {
+export async function openSearchableLog() {
   const dir = await tempDir('search');
   const file = path.join(dir.path, 'audit.log');
-  const names = namesOf(file);
-  const stretchCache: KnownStretches = createKnownStretches();
+  const names = getLogFileNames(file);
+  const stretchCache: StretchCache = createStretchCache();
   const open = async () => {
-    const { files } = await recover(file, names, { stream: 'made', seq: 0, storedAtNs: 0n });
-    return createWriter(files, {
+    const { files } = await recoverLog(file, names, { stream: 'made', seq: 0, storedAtNs: 0n });
+    return createLogWriter(files, {
       path: file,
       names,
       known: stretchCache,
@@ -83,7 +83,7 @@ export async function openSearchedLog() {
     known: stretchCache,
     lastSeq: () => writer.point().seq,
     /** Writes one batch. A nested array becomes a single message. */
-    async write(kinds: readonly (Sort | Sort[])[], filter?: EventFilter) {
+    async write(kinds: readonly (EventKind | EventKind[])[], filter?: EventFilter) {
       const point = writer.point();
       const batch = kinds.map((kind, i) => buildDelivery(point.seq + 1 + i, kind));
       await writer.append(planBatch(batch, point, { format: 'json', filter }).entries);

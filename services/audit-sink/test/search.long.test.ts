@@ -3,29 +3,35 @@ import { appendFile, readFile, rename, rm, stat, truncate, writeFile } from 'nod
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import {
-  findNewest,
-  isRoutine,
-  type KnownStretches,
-  listReadable,
+  findNewestEvents,
+  isRoutineEvent,
+  listReadableLogParts,
   type ParsedEvent,
+  type StretchCache,
 } from '@colonnade/audit-log';
 import { auditSearch, startCall } from '@colonnade/contracts';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createKnownStretches, type SearchRequest, searchLog } from '../src/search.ts';
-import { openSearchedLog, type SearchedLog, SORTS, type Sort, timeOf } from './search-log.ts';
+import { createStretchCache, type SearchRequest, searchLog } from '../src/search.ts';
+import {
+  EVENT_KINDS,
+  type EventKind,
+  openSearchableLog,
+  type SearchableLog,
+  seqToTimestamp,
+} from './search-log.ts';
 import { prepareSink, publishMany } from './support.ts';
 
 const GENEROUS_BUDGET_MS = 600_000;
 const NOTABLE: SearchRequest = { kind: 'notable', limit: 50, with_revealed: true };
 
-const reads = (count: number): Sort[] => Array<Sort>(count).fill('read');
+const reads = (count: number): EventKind[] => Array<EventKind>(count).fill('read');
 
 async function readPages(
-  log: SearchedLog,
+  log: SearchableLog,
   request: SearchRequest,
-  cache?: KnownStretches,
+  cache?: StretchCache,
   budgetMs = GENEROUS_BUDGET_MS,
 ) {
   const pages = [await searchLog(log.file, request, budgetMs, cache)];
@@ -42,7 +48,7 @@ async function readPages(
 }
 
 /** Runs the search with each cache and with small and large pages, and compares the results with a full scan. */
-async function assertMatchesFullScan(log: SearchedLog, request: SearchRequest, caches: KnownStretches[]) {
+async function assertMatchesFullScan(log: SearchableLog, request: SearchRequest, caches: StretchCache[]) {
   const fullScan = await readPages(log, request);
   for (const cache of caches) {
     assert.deepEqual(await readPages(log, request, cache), fullScan);
@@ -54,18 +60,18 @@ async function assertMatchesFullScan(log: SearchedLog, request: SearchRequest, c
 }
 
 /** Counts the events parsed by a search that ignores routine events. */
-async function countParsed(log: SearchedLog, cache: KnownStretches, sinceMs?: number): Promise<number> {
+async function countParsed(log: SearchableLog, cache: StretchCache, sinceMs?: number): Promise<number> {
   let parsed = 0;
   const count = (event: ParsedEvent) => {
     parsed += 1;
-    return isRoutine(event);
+    return isRoutineEvent(event);
   };
   const skip = { known: cache, isRoutine: count };
-  await findNewest(log.file, { pick: () => 1, limit: 50, budgetMs: GENEROUS_BUDGET_MS, sinceMs, skip });
+  await findNewestEvents(log.file, { pick: () => 1, limit: 50, budgetMs: GENEROUS_BUDGET_MS, sinceMs, skip });
   return parsed;
 }
 
-async function compress(log: SearchedLog): Promise<void> {
+async function compress(log: SearchableLog): Promise<void> {
   for (const { log: file } of await log.names.list()) {
     if (file === undefined) continue;
     await writeFile(`${file}.gz`, gzipSync(await readFile(file), { level: 1 }));
@@ -73,8 +79,8 @@ async function compress(log: SearchedLog): Promise<void> {
   }
 }
 
-async function pickPlainFile(log: SearchedLog, share: number): Promise<string> {
-  const files = (await listReadable(log.file)).filter((part) => !part.log.endsWith('.gz'));
+async function pickPlainFile(log: SearchableLog, share: number): Promise<string> {
+  const files = (await listReadableLogParts(log.file)).filter((part) => !part.log.endsWith('.gz'));
   return files[Math.floor(share * files.length)]?.log ?? log.file;
 }
 
@@ -109,12 +115,12 @@ const MISHAPS = {
     await appendFile(log.names.journal, 'e 1');
   },
   nothing: async () => {},
-} satisfies Record<string, (log: SearchedLog, share: number) => Promise<void>>;
+} satisfies Record<string, (log: SearchableLog, share: number) => Promise<void>>;
 
 const anyShare = fc.nat(99).map((percent) => percent / 100);
 const anyBatch = fc
   .tuple(
-    fc.array(fc.constantFrom(...(Object.keys(SORTS) as Sort[])), { maxLength: 3 }),
+    fc.array(fc.constantFrom(...(Object.keys(EVENT_KINDS) as EventKind[])), { maxLength: 3 }),
     fc.constantFrom(0, 1, 20, 45, 45, 70, 150),
   )
   .map(([kinds, count]) => [...kinds, ...reads(count)]);
@@ -133,24 +139,24 @@ const anyRound = fc.record({
 
 test('a search that skips finds what the plain scan finds, whatever happens to the files', async () => {
   const property = fc.asyncProperty(fc.array(anyRound, { minLength: 2, maxLength: 4 }), async (rounds) => {
-    await using log = await openSearchedLog();
-    const replicaCache = createKnownStretches();
+    await using log = await openSearchableLog();
+    const replicaCache = createStretchCache();
     for (const { batches, mishap, share, filter, limit, since } of rounds) {
       for (const batch of batches) await log.write(batch);
       await assertMatchesFullScan(log, NOTABLE, [replicaCache]);
       await MISHAPS[mishap](log, share);
-      const span = since === null ? {} : { since: timeOf(Math.floor(log.lastSeq() * since)) };
+      const span = since === null ? {} : { since: seqToTimestamp(Math.floor(log.lastSeq() * since)) };
       await assertMatchesFullScan(log, { limit, with_revealed: true, ...filter, ...span }, [
         log.known,
         replicaCache,
       ]);
     }
   });
-  await fc.assert(property, { numRuns: generatedCases(300) });
+  await fc.assert(property, { numRuns: getCaseCount(300) });
 });
 
 test('a change is found where the log had only reads before it was rolled back', async () => {
-  await using log = await openSearchedLog();
+  await using log = await openSearchableLog();
   await log.write(reads(100));
   await MISHAPS.setBack(log, 0.5);
   await log.write(['change', ...reads(100)]);
@@ -158,21 +164,21 @@ test('a change is found where the log had only reads before it was rolled back',
 });
 
 test('a search skips the reads that the writer has noted, and another replica reads them once', async () => {
-  await using log = await openSearchedLog();
+  await using log = await openSearchableLog();
   await log.write(['change', ...reads(1500), 'noEvent', 'begun', 'refused']);
   for (let batch = 0; batch < 50; batch += 1) await log.write(reads(2));
   await log.rotate();
   await log.write([...reads(100), 'reveal', ...reads(100)]);
   assert.equal(await countParsed(log, log.known), 3);
-  const replicaCache = createKnownStretches();
+  const replicaCache = createStretchCache();
   assert.equal(await countParsed(log, replicaCache), 1804);
   assert.equal(await countParsed(log, replicaCache), 3);
   await assertMatchesFullScan(log, NOTABLE, [log.known, replicaCache]);
-  assert.equal(await countParsed(log, log.known, Date.parse(timeOf(log.lastSeq()))), 1);
+  assert.equal(await countParsed(log, log.known, Date.parse(seqToTimestamp(log.lastSeq()))), 1);
 });
 
 test('a change is found in a list of events, after reads and filtered events', async () => {
-  await using log = await openSearchedLog();
+  await using log = await openSearchableLog();
   await log.write(
     [[...reads(50), 'begun', 'noEvent', 'change', ...reads(50)], 'begun', ...reads(50)],
     ({ stage }) => (stage === 'RequestReceived' ? 'None' : 'Metadata'),
@@ -182,7 +188,7 @@ test('a change is found in a list of events, after reads and filtered events', a
 });
 
 test('a compressed log of reads is read once', async () => {
-  await using log = await openSearchedLog();
+  await using log = await openSearchableLog();
   await log.write(reads(100));
   await MISHAPS.compressed(log);
   assert.equal(await countParsed(log, log.known), 100);
@@ -190,7 +196,7 @@ test('a compressed log of reads is read once', async () => {
 });
 
 test('a notable line that was changed between skipped reads is counted', async () => {
-  await using log = await openSearchedLog();
+  await using log = await openSearchableLog();
   await log.write([...reads(50), 'change', ...reads(50)]);
   await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('update', 'getget'));
   assert.equal((await searchLog(log.file, NOTABLE, GENEROUS_BUDGET_MS, log.known)).unverified, 1);

@@ -74,7 +74,7 @@ export async function readStream(bus: RealBus, stream: string): Promise<Buffer[]
 }
 
 /** Builds an event with the given audit ID, so that a test can tell which events arrived. */
-export function eventOf(id: string, overrides: Partial<AuditEvent> = {}): AuditEvent {
+export function buildAuditEvent(id: string, overrides: Partial<AuditEvent> = {}): AuditEvent {
   return {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
@@ -115,7 +115,9 @@ export async function publishMany(bus: Bus, prefix: string, count: number, paddi
   const ids = Array.from({ length: count }, (_, i) => `${prefix}-${i}`);
   for (let i = 0; i < count; i += 64) {
     const batch = ids.slice(i, i + 64);
-    await Promise.all(batch.map((id) => publish(bus, eventOf(id, padding ? { userAgent: padding } : {}))));
+    await Promise.all(
+      batch.map((id) => publish(bus, buildAuditEvent(id, padding ? { userAgent: padding } : {}))),
+    );
   }
   return ids;
 }

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatAuditCursor } from '@colonnade/contracts';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { type SearchRequest, searchLog } from '../src/search.ts';
-import { openSearchedLog, type SearchedLog, type Sort } from './search-log.ts';
+import { type EventKind, openSearchableLog, type SearchableLog } from './search-log.ts';
 
 const GENEROUS_BUDGET_MS = 600_000;
 
-function readPage(log: SearchedLog, request: SearchRequest, budgetMs = GENEROUS_BUDGET_MS) {
+function readPage(log: SearchableLog, request: SearchRequest, budgetMs = GENEROUS_BUDGET_MS) {
   return searchLog(log.file, { ...request, with_position: true }, budgetMs, log.known);
 }
 
@@ -16,7 +16,7 @@ function toCursor({ next, position }: { next?: string | undefined; position?: st
   return formatAuditCursor({ place: next, position, log: 'first', isLastLog: false });
 }
 
-const anyEventKind = fc.constantFrom<Sort>('read', 'change', 'refused', 'begun', 'noEvent');
+const anyEventKind = fc.constantFrom<EventKind>('read', 'change', 'refused', 'begun', 'noEvent');
 const anyBatch = fc.record({
   messages: fc.array(fc.oneof(anyEventKind, fc.array(anyEventKind, { minLength: 1, maxLength: 5 })), {
     maxLength: 6,
@@ -33,11 +33,11 @@ const anyRequest = fc.constantFrom<SearchRequest>(
 test('a search that switches logs on every page finds each record once, however the logs were rotated', async () => {
   const anyBatches = fc.array(anyBatch, { minLength: 1, maxLength: 4 });
   const property = fc.asyncProperty(anyBatches, anyRequest, async (batches, request) => {
-    await using first = await openSearchedLog();
-    await using copy = await openSearchedLog();
+    await using first = await openSearchableLog();
+    await using copy = await openSearchableLog();
     for (const { messages, reads, rotates } of batches) {
       for (const [i, log] of [first, copy].entries()) {
-        await log.write([...messages, ...Array<Sort>(reads).fill('read')]);
+        await log.write([...messages, ...Array<EventKind>(reads).fill('read')]);
         if (rotates[i]) await log.rotate();
       }
     }
@@ -50,12 +50,12 @@ test('a search that switches logs on every page finds each record once, however 
     }
     assert.deepEqual(actual, expected);
   });
-  await fc.assert(property, { numRuns: generatedCases(300) });
+  await fc.assert(property, { numRuns: getCaseCount(300) });
 });
 
 test('a log that has not reached the position refuses to continue, instead of skipping records', async () => {
-  await using first = await openSearchedLog();
-  await using copy = await openSearchedLog();
+  await using first = await openSearchableLog();
+  await using copy = await openSearchableLog();
   await first.write(['change', 'change', 'change']);
   const request = { limit: 9, after: toCursor(await readPage(first, { limit: 1 })) };
   await assert.rejects(readPage(copy, request, 0), { code: 'unavailable' });
@@ -69,7 +69,7 @@ test('a log that has not reached the position refuses to continue, instead of sk
 });
 
 test('a cursor with a malformed position is refused', async () => {
-  await using log = await openSearchedLog();
+  await using log = await openSearchableLog();
   for (const after of ['~1.x.0~first', '~1.1.0~third', '~'])
     await assert.rejects(readPage(log, { limit: 1, after }), { code: 'unprocessable' });
 });

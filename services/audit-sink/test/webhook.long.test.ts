@@ -4,11 +4,15 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { auditWebhookConsumer } from '@colonnade/contracts';
 import { toPlain, type Value } from '@colonnade/value';
-import { type Behaviour, startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { neverRedeliver } from '../../../test/support/real-bus.ts';
+import {
+  startFakeWebhook,
+  type WebhookBehavior,
+  writeKubeconfig,
+} from '../../../test/support/fake-webhook.ts';
+import { disableRedelivery } from '../../../test/support/real-bus.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  eventOf,
+  buildAuditEvent,
   type PreparedSink,
   prepareSink,
   publish,
@@ -40,7 +44,7 @@ describe('the webhook', () => {
   };
 
   test('gets every record in stream order, in lists of the configured size', async () => {
-    await using webhook = await startWebhook((_ids, _response, request) => {
+    await using webhook = await startFakeWebhook((_ids, _response, request) => {
       assert.equal(request.headers.authorization, 'Bearer s3cret');
     });
     const expectedIds = await publishMany(sink.publisher, 'order', 220);
@@ -53,7 +57,7 @@ describe('the webhook', () => {
     assert.deepEqual(webhook.ids(), (await readIds(sink.logPath)).slice(-expectedIds.length));
   });
 
-  const failures: Record<string, (attempt: number) => Behaviour> = {
+  const failures: Record<string, (attempt: number) => WebhookBehavior> = {
     'that answers 500': () => (_ids, response) => void response.writeHead(500).end(),
     'that answers 429': () => (_ids, response) => void response.writeHead(429, { 'retry-after': '0' }).end(),
     'that answers 404': () => (_ids, response) => void response.writeHead(404).end(),
@@ -71,7 +75,7 @@ describe('the webhook', () => {
   for (const [name, createBehavior] of Object.entries(failures)) {
     test(`${name} gets every record once it recovers`, async () => {
       let failuresLeft = 4;
-      await using webhook = await startWebhook((ids, response, request) => {
+      await using webhook = await startFakeWebhook((ids, response, request) => {
         failuresLeft -= 1;
         if (failuresLeft >= 0) return createBehavior(failuresLeft)(ids, response, request);
       });
@@ -84,7 +88,7 @@ describe('the webhook', () => {
   }
 
   test('that rejects an old token with 400 gets every record once the file has the new one', async () => {
-    await using webhook = await startWebhook((_ids, response, request) => {
+    await using webhook = await startFakeWebhook((_ids, response, request) => {
       if (request.headers.authorization !== 'Bearer renewed') response.writeHead(400).end();
     });
     const config = await writeKubeconfig(sink.dir, { server: webhook.url }, { token: 'expired' });
@@ -98,7 +102,7 @@ describe('the webhook', () => {
   });
 
   test('that returns a huge response body still counts as having received the records', async () => {
-    await using webhook = await startWebhook((_ids, response) => {
+    await using webhook = await startFakeWebhook((_ids, response) => {
       response.writeHead(200).end(Buffer.alloc(8 * 1024 * 1024, ' '));
     });
     await using _running = await startSink(webhook);
@@ -110,9 +114,9 @@ describe('the webhook', () => {
   });
 
   test('that hangs does not delay the shutdown of the sink', async () => {
-    await neverRedeliver(sink.bus, auditWebhookConsumer);
+    await disableRedelivery(sink.bus, auditWebhookConsumer);
     let requestCount = 0;
-    await using webhook = await startWebhook(() => {
+    await using webhook = await startFakeWebhook(() => {
       requestCount += 1;
       return new Promise(() => {});
     });
@@ -121,13 +125,13 @@ describe('the webhook', () => {
     await waitFor('a request', () => requestCount > 0);
     await running[Symbol.asyncDispose]();
     // The sink released its messages, so the next sink gets them.
-    await using healthyWebhook = await startWebhook();
+    await using healthyWebhook = await startFakeWebhook();
     await using _next = await startSink(healthyWebhook);
     await waitFor('all', () => healthyWebhook.ids().filter((id) => id.startsWith('held-')).length === 10);
   });
 
   test('that is down does not block the file, and gets every record when it is back', async () => {
-    await using webhook = await startWebhook();
+    await using webhook = await startFakeWebhook();
     await webhook.stop();
     await using running = await startSink(webhook);
     const expectedIds = await publishMany(sink.publisher, 'down', 300);
@@ -143,7 +147,7 @@ describe('the webhook', () => {
 
   test('that rejects some records gets the others, and the rejected ones become dead letters with a reason', async () => {
     const bad = new Set(['some-7', 'some-42', 'some-99']);
-    await using webhook = await startWebhook((ids, response) => {
+    await using webhook = await startFakeWebhook((ids, response) => {
       if (ids.some((id) => bad.has(id))) response.writeHead(400).end();
     });
     await using _running = await startSink(webhook);
@@ -166,14 +170,14 @@ describe('the webhook', () => {
   });
 
   test('splits a batched message into lists of the configured size, and a rejected record affects no others', async () => {
-    await using webhook = await startWebhook((ids, response) => {
+    await using webhook = await startFakeWebhook((ids, response) => {
       if (ids.includes('many-77')) response.writeHead(422).end();
     });
     await using _running = await startSink(webhook);
     const ids = Array.from({ length: 120 }, (_, i) => `many-${i}`);
     await publishList(
       sink.publisher,
-      ids.map((id) => eventOf(id)),
+      ids.map((id) => buildAuditEvent(id)),
     );
     const others = ids.filter((id) => id !== 'many-77');
     await waitFor('the others', () => webhook.ids().length >= others.length);
@@ -187,7 +191,7 @@ describe('the webhook', () => {
   });
 
   test('each backend gets the records and level that its policy allows, but never less than the floor', async () => {
-    await using webhook = await startWebhook();
+    await using webhook = await startFakeWebhook();
     const writePolicyFile = async (name: string, rules: string) => {
       const file = path.join(sink.dir, name);
       await writeFile(file, `{"apiVersion":"audit.k8s.io/v1","kind":"Policy","rules":${rules}}`);
@@ -204,12 +208,12 @@ describe('the webhook', () => {
       ),
     });
     const body = { requestObject: { kept: 'in the file' }, level: 'Request' } as const;
-    await publish(sink.publisher, eventOf('policy-1', { verb: 'watch', ...body }));
-    await publish(sink.publisher, eventOf('policy-2', { verb: 'get' }));
-    await publish(sink.publisher, eventOf('policy-3', { verb: 'create', ...body }));
+    await publish(sink.publisher, buildAuditEvent('policy-1', { verb: 'watch', ...body }));
+    await publish(sink.publisher, buildAuditEvent('policy-2', { verb: 'get' }));
+    await publish(sink.publisher, buildAuditEvent('policy-3', { verb: 'create', ...body }));
     await publish(
       sink.publisher,
-      eventOf('policy-4', { verb: 'get', annotations: { 'colonnade/floor': 'true' }, ...body }),
+      buildAuditEvent('policy-4', { verb: 'get', annotations: { 'colonnade/floor': 'true' }, ...body }),
     );
     await waitFor('both', async () => {
       return webhook.ids().includes('policy-4') && (await readIds(sink.logPath)).includes('policy-4');
@@ -241,17 +245,20 @@ describe('the webhook', () => {
   });
 
   test('an event over the size limit is truncated as in Kubernetes', async () => {
-    await using webhook = await startWebhook();
+    await using webhook = await startFakeWebhook();
     await using _running = await startSink(webhook, {
       AUDIT_WEBHOOK_TRUNCATE_ENABLED: 'true',
       AUDIT_WEBHOOK_TRUNCATE_MAX_EVENT_SIZE: '4096',
     });
     const big = 'x'.repeat(5000);
-    await publish(sink.publisher, eventOf('fits', { level: 'Request', requestObject: { a: 1n, b: 1 } }));
-    await publish(sink.publisher, eventOf('cut', { level: 'Request', requestObject: { big } }));
-    await publish(sink.publisher, eventOf('never', { userAgent: big }));
-    await publish(sink.publisher, eventOf('level', { requestObject: { big } }));
-    await publish(sink.publisher, eventOf('last'));
+    await publish(
+      sink.publisher,
+      buildAuditEvent('fits', { level: 'Request', requestObject: { a: 1n, b: 1 } }),
+    );
+    await publish(sink.publisher, buildAuditEvent('cut', { level: 'Request', requestObject: { big } }));
+    await publish(sink.publisher, buildAuditEvent('never', { userAgent: big }));
+    await publish(sink.publisher, buildAuditEvent('level', { requestObject: { big } }));
+    await publish(sink.publisher, buildAuditEvent('last'));
     await waitFor('the last', () => webhook.ids().includes('last'));
     assert.deepEqual(webhook.ids(), ['fits', 'cut', 'last']);
     const [intact, truncated] = webhook.taken as {

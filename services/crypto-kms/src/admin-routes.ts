@@ -1,4 +1,4 @@
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
   ColonnadeError,
   kmsDeleteReader,
@@ -9,8 +9,8 @@ import {
   type SignInSettings,
 } from '@colonnade/contracts';
 import { checkNewToken } from '@colonnade/identity';
-import type { Readers } from './api-tokens.ts';
-import { auditedChange } from './audit-trail.ts';
+import type { TokenRegistry } from './api-tokens.ts';
+import { runAuditedChange } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
 import type { SignIns } from './sign-ins.ts';
@@ -31,17 +31,17 @@ export function identityRoutes(
   nowS: () => number,
 ): Route[] {
   return [
-    route(kmsIssueMaster, (message, call) => {
+    createRoute(kmsIssueMaster, (message, call) => {
       const { master, lifetime_s } = message;
       const objectRef = { resource: 'masters', name: master, subresource: 'token' };
-      return guard({ endpoint: kmsIssueMaster, message, call, objectRef }, auditedChange, async () => {
+      return guard({ endpoint: kmsIssueMaster, message, call, objectRef }, runAuditedChange, async () => {
         const { token, jti, expiresAtMs } = await tokens.issue(master, lifetime_s);
         return { token, jti, expires_at_ms: expiresAtMs };
       });
     }),
-    route(kmsRevokeIdentity, (message, call) => {
+    createRoute(kmsRevokeIdentity, (message, call) => {
       const objectRef = { resource: 'identities', name: message.jti };
-      return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, auditedChange, async () => {
+      return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, runAuditedChange, async () => {
         if (message.unless_enrolled && (await hostKeys.has(message.jti)))
           throw new ColonnadeError('conflict', 'a host has a key for this enrollment');
         await revocations.revoke(message.jti, nowS() + MAX_LIFETIME_S);
@@ -51,20 +51,20 @@ export function identityRoutes(
   ];
 }
 
-export function readerRoutes(
-  tokenRegistry: Readers,
+export function apiTokenRoutes(
+  tokenRegistry: TokenRegistry,
   signIns: SignIns,
   settings: SignInSettings | undefined,
   guard: GrantGuard,
 ): Route[] {
   return [
-    route(kmsHasBootstrap, async ({ token_id }) => ({
+    createRoute(kmsHasBootstrap, async ({ token_id }) => ({
       registered: (await tokenRegistry.find(token_id))?.origin === 'bootstrap',
     })),
-    route(kmsPutReader, (message, call) => {
+    createRoute(kmsPutReader, (message, call) => {
       const { grant: _, ...token } = message;
       const objectRef = { resource: 'readers', name: token.token_id };
-      return guard({ endpoint: kmsPutReader, message, call, objectRef }, auditedChange, async () => {
+      return guard({ endpoint: kmsPutReader, message, call, objectRef }, runAuditedChange, async () => {
         const { sub, expires_at_ms: expiresAtMs } = token;
         checkNewToken(
           settings,
@@ -75,9 +75,9 @@ export function readerRoutes(
         return {};
       });
     }),
-    route(kmsDeleteReader, (message, call) => {
+    createRoute(kmsDeleteReader, (message, call) => {
       const objectRef = { resource: 'readers', name: message.token_id };
-      return guard({ endpoint: kmsDeleteReader, message, call, objectRef }, auditedChange, async () => ({
+      return guard({ endpoint: kmsDeleteReader, message, call, objectRef }, runAuditedChange, async () => ({
         deleted: (await tokenRegistry.remove(message.token_id)) || (await signIns.end(message.token_id)),
       }));
     }),

@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import {
-  apiTokenId,
   BOOTSTRAP_SUB,
   ColonnadeError,
   deriveGrantKey,
   int,
   LIMITS,
+  parseApiTokenId,
   READER_RIGHTS,
-  zScope,
+  zRoleScope,
 } from '@colonnade/contracts';
-import { removeExpired, type State } from '@colonnade/keyring';
+import { type KmsState, removeExpiredEntries } from '@colonnade/keyring';
 import { readPrivateText } from '@colonnade/service-kit';
 import { z } from 'zod';
 
@@ -24,7 +24,7 @@ const zRegisteredToken = z.strictObject({
   sub: z.string().min(1).max(128),
   rights: z.array(z.enum(READER_RIGHTS)).min(1),
   /** The scopes in which the token may reveal secrets. If absent, it may reveal anywhere. */
-  reveal_scopes: z.array(zScope).min(1).max(LIMITS.scopedRoles).optional(),
+  reveal_scopes: z.array(zRoleScope).min(1).max(LIMITS.scopedRoles).optional(),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
   expires_at_ms: int({ min: 0 }).nullable(),
   origin: z.enum(['bootstrap', 'api']),
@@ -34,19 +34,19 @@ const zRegisteredToken = z.strictObject({
    */
   deleted: z.boolean(),
 });
-export type Reader = z.output<typeof zRegisteredToken>;
+export type RegisteredToken = z.output<typeof zRegisteredToken>;
 
 /**
  * The registry of API tokens. Each has its own file, `readers/<token id>.json`, so that processes never overwrite each
  * other's entries.
  */
-export type Readers = {
-  find(tokenId: string): Promise<Reader | undefined>;
+export type TokenRegistry = {
+  find(tokenId: string): Promise<RegisteredToken | undefined>;
   /**
    * @param revive whether to restore a deleted token
    * @throws ColonnadeError `conflict` if the token is registered with another key, or was deleted
    */
-  put(token: Omit<Reader, 'format' | 'deleted'>, revive?: boolean): Promise<void>;
+  put(token: Omit<RegisteredToken, 'format' | 'deleted'>, revive?: boolean): Promise<void>;
   /** Whether any unexpired token has admin rights. */
   hasAdmin(nowMs: number): Promise<boolean>;
   /** @returns false if there was no such token */
@@ -58,7 +58,7 @@ export type Readers = {
 };
 
 /** @throws ColonnadeError `misconfigured` if a registry file is corrupt; nothing is modified */
-export async function openReaders(state: State): Promise<Readers> {
+export async function openTokenRegistry(state: KmsState): Promise<TokenRegistry> {
   const dir = 'readers';
   state.open(dir);
   const getFilePath = (tokenId: string) => path.join(dir, `${tokenId}.json`);
@@ -74,7 +74,7 @@ export async function openReaders(state: State): Promise<Readers> {
       return token === undefined || token.deleted ? undefined : token;
     },
     async put(entry, revive = false) {
-      const token: Reader = { format: 'colonnade-reader/1', ...entry, deleted: false };
+      const token: RegisteredToken = { format: 'colonnade-reader/1', ...entry, deleted: false };
       if (await state.create(getFilePath(token.token_id), zRegisteredToken, token)) return;
       const existing = await read(token.token_id);
       if (existing === undefined || (existing.deleted && !revive))
@@ -102,9 +102,9 @@ export async function openReaders(state: State): Promise<Readers> {
     },
     async removeExpired(beforeMs) {
       await state.refresh();
-      const isOld = ({ origin, deleted, expires_at_ms: expiresAtMs }: Reader) =>
+      const isOld = ({ origin, deleted, expires_at_ms: expiresAtMs }: RegisteredToken) =>
         origin === 'api' && !deleted && expiresAtMs !== null && expiresAtMs < beforeMs;
-      await removeExpired(state, dir, zRegisteredToken, isOld);
+      await removeExpiredEntries(state, dir, zRegisteredToken, isOld);
     },
     async retireBootstrap() {
       await state.refresh();
@@ -127,11 +127,11 @@ export async function openReaders(state: State): Promise<Readers> {
  * to another token
  */
 export async function registerBootstrapToken(
-  tokenRegistry: Readers,
+  tokenRegistry: TokenRegistry,
   file: string,
 ): Promise<{ tokenId: string; registered: boolean }> {
   const token = readPrivateText(file, 'BOOTSTRAP_TOKEN_FILE');
-  const tokenId = apiTokenId(token);
+  const tokenId = parseApiTokenId(token);
   if (tokenId === undefined)
     throw new ColonnadeError(
       'misconfigured',

@@ -1,14 +1,9 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
-import {
-  type AuditOutcome,
-  type Auditor,
-  type AuditSpan,
-  pillarRef as buildPillarRef,
-} from '@colonnade/audit';
+import { type AuditOutcome, type Auditor, type AuditSpan, buildPillarRef } from '@colonnade/audit';
 import {
   AUDIT_ON_BEHALF_OF,
   type BusUser,
-  type Call,
+  type CallContext,
   type ColonnadeError,
   type Endpoint,
   type ErrorCode,
@@ -24,7 +19,7 @@ import type { RecordQueue } from './record-queue.ts';
  */
 type AuditedRequest = {
   verb: string;
-  call: Call;
+  call: CallContext;
   endpoint: Endpoint;
   user: { username: string; groups: readonly string[] };
   caller: BusUser;
@@ -32,20 +27,20 @@ type AuditedRequest = {
 };
 
 /** Starts a request's audit record once its user is known. */
-export type BeginAs = (user: AuditedRequest['user']) => AuditSpan;
+export type BeginAuditSpan = (user: AuditedRequest['user']) => AuditSpan;
 
-export type Trail = {
+export type AuditTrail = {
   begin(request: AuditedRequest): AuditSpan;
   /**
    * Queues the record, so that the reply doesn't have to wait for the stream.
    * @throws ColonnadeError `overloaded`
    */
-  later(span: AuditSpan, outcome: AuditOutcome, call: Call): Promise<void>;
+  later(span: AuditSpan, outcome: AuditOutcome, call: CallContext): Promise<void>;
 };
 
-export const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] } as const;
+export const ANONYMOUS_USER = { username: 'system:anonymous', groups: ['system:unauthenticated'] } as const;
 
-export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
+export function createAuditTrail(auditor: Auditor, queue: RecordQueue): AuditTrail {
   return {
     begin: ({ verb, call, endpoint, user, caller, objectRef }) =>
       auditor.begin({
@@ -75,7 +70,7 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
  * Runs audited work. The record of its success or failure is acknowledged before the caller sees the result.
  * @throws ColonnadeError whatever the work threw, or `bus_unavailable` if the record can't be stored
  */
-export async function audited<T>(
+export async function runAudited<T>(
   span: AuditSpan,
   work: () => Promise<T>,
   annotate?: (result: T) => Readonly<Record<string, string>>,
@@ -84,7 +79,7 @@ export async function audited<T>(
   try {
     result = await work();
   } catch (error) {
-    await span.complete(failure(toColonnadeError(error)));
+    await span.complete(toFailureOutcome(toColonnadeError(error)));
     throw error;
   }
   await span.complete({ code: 200, ...(annotate === undefined ? {} : { annotations: annotate(result) }) });
@@ -95,26 +90,29 @@ export async function audited<T>(
  * Authenticates the caller. A failure is audited under an anonymous user before it is thrown.
  * @throws whatever `verify` threw, or ColonnadeError `bus_unavailable` if the record can't be stored
  */
-export async function auditedVerify<T>(begin: BeginAs, verify: () => Promise<T>): Promise<T> {
+export async function verifyWithAudit<T>(begin: BeginAuditSpan, verify: () => Promise<T>): Promise<T> {
   try {
     return await verify();
   } catch (error) {
-    await begin(ANONYMOUS).complete(failure(toColonnadeError(error)));
+    await begin(ANONYMOUS_USER).complete(toFailureOutcome(toColonnadeError(error)));
     throw error;
   }
 }
 
-/** Like `audited`, but also records the request before the change starts. */
-export async function auditedChange<T>(
+/** Like `runAudited`, but also records the request before the change starts. */
+export async function runAuditedChange<T>(
   span: AuditSpan,
   work: () => Promise<T>,
   annotate?: (result: T) => Readonly<Record<string, string>>,
 ): Promise<T> {
   await span.received();
-  return audited(span, work, annotate);
+  return runAudited(span, work, annotate);
 }
 
-export function failure(error: ColonnadeError, annotations?: Readonly<Record<string, string>>): AuditOutcome {
+export function toFailureOutcome(
+  error: ColonnadeError,
+  annotations?: Readonly<Record<string, string>>,
+): AuditOutcome {
   return {
     code: STATUS_BY_CODE[error.code] ?? 500,
     reason: error.code,
@@ -123,7 +121,7 @@ export function failure(error: ColonnadeError, annotations?: Readonly<Record<str
 }
 
 /** Identifies a pillar in an audit record by its target and name, which aren't secret. */
-export function pillarRef(context: OpenContext): ObjectRef {
+export function contextToPillarRef(context: OpenContext): ObjectRef {
   return buildPillarRef({ tgtType: context.tgt_type, tgtId: context.tgt_id, name: context.name });
 }
 

@@ -1,6 +1,6 @@
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type ErrorCode,
   LIMITS,
@@ -21,9 +21,9 @@ const SLICE_MS = 5;
  * requests along the way, and stops when the caller's deadline passes.
  * @throws ColonnadeError `expired`, or `internal` for a bug
  */
-export async function answerEach<I, R>(
+export async function processEachItem<I, R>(
   items: readonly I[],
-  call: Call,
+  call: CallContext,
   processItem: (item: I) => R | Promise<R>,
 ): Promise<ItemResult<R>[]> {
   const results: ItemResult<R>[] = [];
@@ -60,7 +60,7 @@ export function countOutcomes(results: readonly ItemResult<unknown>[]): Map<stri
   return counts;
 }
 
-export function outcomeAnnotations(results: readonly ItemResult<unknown>[]): Record<string, string> {
+export function buildOutcomeAnnotations(results: readonly ItemResult<unknown>[]): Record<string, string> {
   const entries = [...countOutcomes(results)].map(([code, count]) => [
     `colonnade/items-${code}`,
     String(count),

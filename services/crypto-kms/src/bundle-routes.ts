@@ -1,7 +1,7 @@
 import { type Auditor, beginMergeRecord } from '@colonnade/audit';
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type Endpoint,
   kmsBundle,
@@ -10,12 +10,12 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import { openValue } from '@colonnade/keyring';
-import { inSpan } from '@colonnade/service-kit/spans';
+import { withSpan } from '@colonnade/service-kit/spans';
 import type { z } from 'zod';
-import { ANONYMOUS, failure } from './audit-trail.ts';
-import { answerEach, checkBatchBytes, type ItemResult } from './batch.ts';
-import { bundleKey, sealBundle } from './bundles.ts';
-import { aadOf, checkMergeScope } from './context.ts';
+import { ANONYMOUS_USER, toFailureOutcome } from './audit-trail.ts';
+import { checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
+import { deriveBundleKey, sealBundle } from './bundles.ts';
+import { buildAad, checkMergeScope } from './context.ts';
 import { checkRate, type MergerOpenDeps } from './open-routes.ts';
 
 type Deps = MergerOpenDeps & { auditor: Auditor };
@@ -25,24 +25,24 @@ type Merge = ReleaseRequest['merges'][number];
 /** Routes for pillar-merger, which fetches a bundle once and then asks for its key on every merge. */
 export function bundleRoutes(deps: Deps): Route[] {
   return [
-    route(kmsBundle, (request, call) => createBundle(request, deps, call)),
-    route(kmsRelease, (request, call) => releaseKeys(request, deps, call)),
+    createRoute(kmsBundle, (request, call) => createBundle(request, deps, call)),
+    createRoute(kmsRelease, (request, call) => releaseKeys(request, deps, call)),
   ];
 }
 
 async function createBundle(
   { token, master, minion_id, items }: z.output<typeof kmsBundle.request>,
   deps: Deps,
-  call: Call,
+  call: CallContext,
 ) {
   try {
     await deps.tokens.verify(token, master);
     checkBatchBytes(items);
     // Use a separate rate limit for bundles, or the first merge would be counted twice.
     checkRate(deps.limit, `bundles of ${master}`, items.length);
-    const decrypted = await answerEach(items, call, ({ context, enc }) => {
+    const decrypted = await processEachItem(items, call, ({ context, enc }) => {
       checkMergeScope(context, master, minion_id);
-      return openValue(deps.keys, aadOf(context), enc);
+      return openValue(deps.keys, buildAad(context), enc);
     });
     deps.telemetry.itemsAnswered('bundle.merger', decrypted);
     const values = decrypted.map((item) => {
@@ -58,7 +58,7 @@ async function createBundle(
 async function releaseKeys(
   request: ReleaseRequest,
   deps: Deps,
-  call: Call,
+  call: CallContext,
 ): Promise<z.output<typeof kmsRelease.response>> {
   const verified = await Promise.allSettled(
     request.askers.map(({ token, master }) => deps.tokens.verify(token, master)),
@@ -75,7 +75,7 @@ async function releaseKeys(
       for (const position of merge.bundles) {
         const label = requireItem(request.bundles, position);
         checkMergeScope(label, master, minion_id);
-        derivedKeys[position] ??= bundleKey(deps.keys, label).toString('base64');
+        derivedKeys[position] ??= deriveBundleKey(deps.keys, label).toString('base64');
         secrets += label.secrets;
       }
       checkRate(deps.limit, master, secrets);
@@ -96,7 +96,7 @@ async function releaseKeys(
   };
   const merges = await Promise.all(
     request.merges.map((merge) =>
-      inSpan('release keys', { kind: 'server', traceparent: merge.traceparent }, () => release(merge)),
+      withSpan('release keys', { kind: 'server', traceparent: merge.traceparent }, () => release(merge)),
     ),
   );
   deps.telemetry.itemsAnswered('release.merger', merges);
@@ -121,17 +121,17 @@ async function recordRefusal(
     call,
     master,
     minion_id,
-  }: { endpoint: Endpoint; call: Call; master: string; minion_id: string },
+  }: { endpoint: Endpoint; call: CallContext; master: string; minion_id: string },
   { trail }: Deps,
 ): Promise<ColonnadeError> {
   const error = toColonnadeError(cause);
   const user =
     error.code === 'unauthorized'
-      ? ANONYMOUS
+      ? ANONYMOUS_USER
       : { username: masterSubject(master), groups: ['colonnade:masters'] };
   const objectRef = { resource: 'minions', namespace: master, name: minion_id };
   await trail
     .begin({ verb: 'open', endpoint, call, user, caller: 'pillar-merger', objectRef })
-    .completeBatched(failure(error));
+    .completeBatched(toFailureOutcome(error));
   return error;
 }

@@ -1,15 +1,15 @@
 import { createHmac, randomBytes, randomUUID } from 'node:crypto';
 import { type BundleLabel, ColonnadeError, type OpenContext } from '@colonnade/contracts';
-import { encrypt, type Keys, NONCE_BYTES } from '@colonnade/keyring';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { encrypt, type KekProvider, NONCE_BYTES } from '@colonnade/keyring';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 
 /**
  * Derives a bundle's key from the key version that encrypts its secrets. Every replica derives the same key, and none
  * can once that version is unavailable.
  * @throws ColonnadeError `kid_unknown`
  */
-export function bundleKey(
-  keys: Keys,
+export function deriveBundleKey(
+  keys: KekProvider,
   { tgt_type, tgt_id, pillarenv, kid, secrets, id }: BundleLabel,
 ): Buffer {
   const kek = keys.find(kid);
@@ -24,7 +24,7 @@ export function bundleKey(
  * @throws ColonnadeError `bad_request` if they span several scopes or key versions
  */
 export function sealBundle(
-  keys: Keys,
+  keys: KekProvider,
   items: readonly { context: OpenContext; enc: Value }[],
   values: Value[],
 ): { label: BundleLabel; sealed_b64: string } {
@@ -42,7 +42,11 @@ export function sealBundle(
     );
   }
   const label = { ...scope, secrets: items.length, id: randomUUID() };
-  const [key, nonce, plaintext] = [bundleKey(keys, label), randomBytes(NONCE_BYTES), canonicalBytes(values)];
+  const [key, nonce, plaintext] = [
+    deriveBundleKey(keys, label),
+    randomBytes(NONCE_BYTES),
+    toCanonicalBytes(values),
+  ];
   try {
     // Twelve bytes encode to base64 without padding, so the two strings can be concatenated.
     return { label, sealed_b64: nonce.toString('base64') + encrypt(key, nonce, '', plaintext) };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JWKS_KEEP_S, JWKS_MAX_AGE_MS, WORKLOAD_SKEW_S } from '@colonnade/contracts';
-import { isPrepublishedLongEnough, keyPollMs, PREPUBLISH_LEAST_S, readKmsConfig } from './config.ts';
+import { JWKS_CLIENT_CACHE_S, JWKS_MAX_AGE_MS, WORKLOAD_SKEW_S } from '@colonnade/contracts';
+import { getKeyPollMs, isPrepublishedLongEnough, MIN_PREPUBLISH_S, readKmsConfig } from './config.ts';
 
 test('treats an empty variable as unset, and never prints the KEK', () => {
   const env = { KMS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x', PILLARS_KEK_B64: '', PILLARS_KID: '' };
@@ -20,12 +20,12 @@ test('a new key reaches every cache of published keys before it signs, even thro
   const env = { KMS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x' };
   const read = (seconds?: number) =>
     readKmsConfig({ ...env, KMS_KEY_PREPUBLISH_S: seconds === undefined ? undefined : `${seconds}` });
-  for (const seconds of [undefined, PREPUBLISH_LEAST_S, 3600]) {
+  for (const seconds of [undefined, MIN_PREPUBLISH_S, 3600]) {
     const config = read(seconds);
-    const maxCacheMs = keyPollMs(config) + JWKS_MAX_AGE_MS + JWKS_KEEP_S * 1000;
+    const maxCacheMs = getKeyPollMs(config) + JWKS_MAX_AGE_MS + JWKS_CLIENT_CACHE_S * 1000;
     assert.ok(maxCacheMs + WORKLOAD_SKEW_S * 1000 <= config.keyPrepublishS * 1000, `${maxCacheMs} ms`);
     assert.ok(isPrepublishedLongEnough(config), String(seconds));
   }
-  for (const seconds of [0, 1, 54, PREPUBLISH_LEAST_S - 1])
+  for (const seconds of [0, 1, 54, MIN_PREPUBLISH_S - 1])
     assert.ok(!isPrepublishedLongEnough(read(seconds)), String(seconds));
 });

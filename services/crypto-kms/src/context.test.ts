@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ColonnadeError, type OpenContext } from '@colonnade/contracts';
-import { aadOf, checkMergeScope, checkOpenContext, checkSealContext } from './context.ts';
+import { buildAad, checkMergeScope, checkOpenContext, checkSealContext } from './context.ts';
 
 type Row = [tgt_type: OpenContext['tgt_type'], tgt_id: string, pillarenv: string, name?: string];
 const toContext = ([tgt_type, tgt_id, pillarenv, name = 'db']: Row): OpenContext => ({
@@ -56,7 +56,7 @@ const table: [Row, seal: boolean, open: boolean, merge: boolean][] = [
 describe('which contexts may be encrypted, decrypted for the API, and decrypted for web1 on m1', () => {
   for (const [row, seal, open, merge] of table) {
     const context = toContext(row);
-    test(aadOf(context), () => {
+    test(buildAad(context), () => {
       assert.equal(
         getErrorCode(() => checkSealContext(context)),
         seal ? 'ok' : 'bad_request',
@@ -96,7 +96,7 @@ test("no scope that a merge may decrypt has another minion's AAD", () => {
           const context: OpenContext = { tgt_type, tgt_id, pillarenv, name };
           if (getErrorCode(() => checkMergeScope(context, 'm1', 'web1')) !== 'ok') continue;
           allowed += 1;
-          assert.ok(!aadOf(context).startsWith(foreign), aadOf(context));
+          assert.ok(!buildAad(context).startsWith(foreign), buildAad(context));
         }
   assert.ok(allowed > 100);
 });

@@ -12,15 +12,15 @@ import {
   zCollectionId,
   zMasterId,
   zMinionId,
-  zOwnEnv,
   zPillarName,
+  zPlainEnv,
   zTaskId,
   zTemplateId,
   zUserSub,
 } from '@colonnade/contracts';
 
 /** Builds the AAD for a context's data, in Salt.Box's format. The context must have passed one of the checks below. */
-export function aadOf(context: OpenContext): string {
+export function buildAad(context: OpenContext): string {
   return pillarAad({
     tgtType: context.tgt_type,
     tgtId: context.tgt_id,
@@ -84,7 +84,7 @@ function isCanonical({ tgt_type, tgt_id, pillarenv }: OpenContext): boolean {
   const env = parseEnv(pillarenv);
   switch (tgt_type) {
     case 'root':
-      return tgt_id === ROOT_TGT_ID && zOwnEnv.safeParse(pillarenv).success;
+      return tgt_id === ROOT_TGT_ID && zPlainEnv.safeParse(pillarenv).success;
     case 'minion':
       return (
         env.kind === 'minion' &&

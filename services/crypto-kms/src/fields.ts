@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { ColonnadeError, type FieldsChange, GENERATED_PARTS, type Recipe } from '@colonnade/contracts';
-import { type Keys, openValue } from '@colonnade/keyring';
-import { isMapping, objectOf, type Value, type ValueObject } from '@colonnade/value';
-import { FIELD_ID, markerOf } from '@colonnade/value/outline';
-import { aadOf } from './context.ts';
-import type { Generate, GeneratedValue } from './generate/recipes.ts';
+import { type KekProvider, openValue } from '@colonnade/keyring';
+import { isMapping, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
+import { createMarker, FIELD_ID } from '@colonnade/value/outline';
+import { buildAad } from './context.ts';
+import type { GeneratedValue, RecipeGenerator } from './generate/recipes.ts';
 
 /**
  * Picks the named secret fields from a decrypted `$enc`.
@@ -15,7 +15,7 @@ export function pickFields(plaintext: Value, ids: readonly string[]): ValueObjec
   const isFields = isMapping(plaintext) && Object.keys(plaintext).every((key) => FIELD_ID.test(key));
   if (!isFields || !ids.every((id) => Object.hasOwn(plaintext, id)))
     throw new ColonnadeError('value_invalid', 'the encrypted value does not contain these secret fields');
-  return objectOf(ids.map((id) => [id, plaintext[id] as Value]));
+  return toOrderedObject(ids.map((id) => [id, plaintext[id] as Value]));
 }
 
 /**
@@ -24,18 +24,18 @@ export function pickFields(plaintext: Value, ids: readonly string[]): ValueObjec
  * @throws ColonnadeError like `openValue`, `pickFields` and `generate`
  */
 export async function changeFields(
-  keys: Keys,
-  generate: Generate,
+  keys: KekProvider,
+  generate: RecipeGenerator,
   { context, keep, also, set, generate: recipes }: FieldsChange,
 ): Promise<{ plaintext: Value; made: Value[] }> {
-  const fields = objectOf([]);
+  const fields = toOrderedObject([]);
   for (const source of [keep, also])
-    if (source) Object.assign(fields, pickFields(openValue(keys, aadOf(context), source.enc), source.ids));
+    if (source) Object.assign(fields, pickFields(openValue(keys, buildAad(context), source.enc), source.ids));
   for (const { id, value } of set) fields[id] = value;
   const seal = (text: string): Value => {
     const id = randomBytes(6).toString('hex');
     fields[id] = text;
-    return markerOf('!sealed', id);
+    return createMarker('!sealed', id);
   };
   const generated: Value[] = [];
   for (const recipe of recipes)
@@ -50,7 +50,7 @@ function buildGeneratedOutline(
 ): Value {
   if (typeof generated === 'string') return seal(generated);
   const parts = Object.entries(GENERATED_PARTS[type as keyof typeof GENERATED_PARTS]);
-  return objectOf(
+  return toOrderedObject(
     parts.map(([part, kind]) => [
       part,
       kind === 'public' ? String(generated[part]) : seal(String(generated[part])),

@@ -4,17 +4,17 @@ import { mkdtemp, readdir, rm, utimes } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { deriveGrantKey, GRANT_AUDIENCE, type GrantAct } from '@colonnade/contracts';
-import { folderState } from '@colonnade/keyring';
+import { deriveGrantKey, GRANT_AUDIENCE, type GrantAction } from '@colonnade/contracts';
+import { createFolderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
-import { openReaders, type Reader, type Readers } from './api-tokens.ts';
-import { createGrants, type Grants, type RevealPlace } from './grants.ts';
+import { openTokenRegistry, type RegisteredToken, type TokenRegistry } from './api-tokens.ts';
+import { createGrants, type Grants, type RevealTarget } from './grants.ts';
 import { openUsedGrants } from './spent-tokens.ts';
 
 const RESOURCE = 'minion:web1:minion_id:web1;master:m1:db';
 
 let dir: string;
-let tokenRegistry: Readers;
+let tokenRegistry: TokenRegistry;
 let grants: Grants;
 let now = 1_800_000_000;
 
@@ -25,7 +25,7 @@ let temp: Token;
 
 before(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'colonnade-grants-'));
-  tokenRegistry = await openReaders(folderState(path.join(dir, 'state')));
+  tokenRegistry = await openTokenRegistry(createFolderState(path.join(dir, 'state')));
   grants = createGrants(tokenRegistry, openUsedGrants(path.join(dir, 'state')), () => now);
   alice = await addToken('alice', ['reveal']);
   admin = await addToken('root', ['admin']);
@@ -35,9 +35,9 @@ after(() => rm(dir, { recursive: true }));
 
 async function addToken(
   sub: string,
-  rights: Reader['rights'],
+  rights: RegisteredToken['rights'],
   expiresAtMs: number | null = null,
-  scopes?: Reader['reveal_scopes'],
+  scopes?: RegisteredToken['reveal_scopes'],
 ): Promise<Token> {
   const id = randomBytes(8).toString('hex');
   const key = deriveGrantKey(`col_${id}_${randomBytes(32).toString('base64url')}`);
@@ -74,9 +74,9 @@ function sign(
 
 async function tryGrant(
   grant: string,
-  act: GrantAct = 'reveal',
+  act: GrantAction = 'reveal',
   res = RESOURCE,
-  reveals: readonly RevealPlace[] = [],
+  reveals: readonly RevealTarget[] = [],
 ): Promise<string> {
   const { holder, refusal } = await grants.use(grant, act, res, reveals);
   if (refusal === undefined) return `good for ${holder?.sub}`;
@@ -91,7 +91,7 @@ test('a grant can be used only once', async () => {
 
 test('only one of many concurrent uses across two replicas succeeds', async () => {
   const other = createGrants(
-    await openReaders(folderState(path.join(dir, 'state'))),
+    await openTokenRegistry(createFolderState(path.join(dir, 'state'))),
     openUsedGrants(path.join(dir, 'state')),
     () => now,
   );
@@ -112,7 +112,7 @@ test('a refusal does not use up the grant', async () => {
 });
 
 describe('rights', () => {
-  const acts: GrantAct[] = ['master.issue', 'master.revoke', 'reader.put', 'reader.delete'];
+  const acts: GrantAction[] = ['master.issue', 'master.revoke', 'reader.put', 'reader.delete'];
   for (const act of acts) {
     test(`${act} needs an admin`, async () => {
       assert.match(await tryGrant(await sign(alice, { act }), act), /^forbidden: /u);
@@ -219,7 +219,8 @@ test('a scoped token reveals only within its scopes, and a refusal does not use 
     { tgt_types: ['root'], name_prefixes: ['db-'] },
     { collections: ['c1'] },
   ]);
-  const tryReveal = async (target: RevealPlace) => tryGrant(await sign(scoped), 'reveal', RESOURCE, [target]);
+  const tryReveal = async (target: RevealTarget) =>
+    tryGrant(await sign(scoped), 'reveal', RESOURCE, [target]);
   assert.equal(await tryReveal({ tgt_type: 'root', name: 'db-password' }), 'good for sam');
   // This service doesn't know the collection tree, so any collection is allowed.
   assert.equal(await tryReveal({ tgt_type: 'collection', name: 'any' }), 'good for sam');

@@ -1,31 +1,31 @@
 import { createHash, createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto';
 import type { AuditSpan } from '@colonnade/audit';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  computeGrantResource,
   GRANT_AUDIENCE,
   GRANT_LIFETIME_S,
-  type GrantAct,
+  type GrantAction,
   type GrantedEndpoint,
-  grantResource,
   kmsDeleteReader,
   type ObjectRef,
   type READER_RIGHTS,
-  type Scope,
+  type RequestWithoutGrant,
+  type RoleScope,
   type TgtType,
-  type Ungranted,
   zGrantClaims,
 } from '@colonnade/contracts';
-import { explainRefusal, isCompactToken } from '@colonnade/identity';
+import { isCompactToken, toTokenError } from '@colonnade/identity';
 import { errors, jwtVerify } from 'jose';
 import type { z } from 'zod';
-import type { Reader } from './api-tokens.ts';
-import { ANONYMOUS, type Trail } from './audit-trail.ts';
+import type { RegisteredToken } from './api-tokens.ts';
+import { ANONYMOUS_USER, type AuditTrail } from './audit-trail.ts';
 import type { UsedGrants } from './spent-tokens.ts';
 
 /** The parts of an API token or sign-in that are needed to check its grants. */
-export type Holder = Omit<Reader, 'format' | 'origin' | 'deleted'> & { isSignIn?: true };
-type HolderLookup = { find(tokenId: string): Promise<Holder | undefined> };
+export type GrantHolder = Omit<RegisteredToken, 'format' | 'origin' | 'deleted'> & { isSignIn?: true };
+type HolderLookup = { find(tokenId: string): Promise<GrantHolder | undefined> };
 
 /**
  * The result of using a grant. If there is no refusal, the grant was valid and is now used up. `holder` is set once the
@@ -42,7 +42,7 @@ export type Grants = {
    * Checks that a grant is for exactly this action and resource, and uses it up. Never throws.
    * @param reveals the places where the action decrypts secrets; the token must be allowed to reveal in all of them
    */
-  use(grant: string, act: GrantAct, resource: string, reveals: readonly RevealPlace[]): Promise<GrantUse>;
+  use(grant: string, act: GrantAction, resource: string, reveals: readonly RevealTarget[]): Promise<GrantUse>;
 };
 
 type Right = (typeof READER_RIGHTS)[number];
@@ -51,7 +51,7 @@ type Right = (typeof READER_RIGHTS)[number];
  * Any one of the listed rights is enough, although an action that decrypts secrets also needs `reveal`. `task.issue`
  * accepts `admin` because admin tokens that predate task identities lack the `task` right.
  */
-const RIGHTS_BY_ACTION: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
+const RIGHTS_BY_ACTION: Readonly<Record<GrantAction, readonly [Right, ...Right[]]>> = {
   reveal: ['reveal'],
   reseal: ['reveal'],
   'master.issue': ['admin'],
@@ -93,7 +93,7 @@ export function createGrants(holders: HolderLookup, usedGrants: UsedGrants, nowS
 
 type GrantClaims = z.output<typeof zGrantClaims>;
 
-function checkPurpose(holder: Holder, claims: GrantClaims, act: GrantAct, resource: string): void {
+function checkPurpose(holder: GrantHolder, claims: GrantClaims, act: GrantAction, resource: string): void {
   if (claims.sub !== holder.sub) throw invalidGrantError('names a user who does not own the API token');
   if (claims.act !== act) throw invalidGrantError('is for another action');
   if (!constantTimeEqual(claims.res, resource)) throw invalidGrantError('is for another resource');
@@ -105,7 +105,7 @@ function checkPurpose(holder: Holder, claims: GrantClaims, act: GrantAct, resour
 
 /** pillar-api signs each grant just before it sends it, so a wrong time is never the caller's fault. */
 function toGrantRefusal(error: unknown): ColonnadeError {
-  const refusal = explainRefusal(error, 'the grant', 'is not a grant');
+  const refusal = toTokenError(error, 'the grant', 'is not a grant');
   const isUntimely =
     error instanceof errors.JWTExpired ||
     (error instanceof errors.JWTClaimValidationFailed &&
@@ -117,15 +117,15 @@ function toGrantRefusal(error: unknown): ColonnadeError {
 }
 
 /** Signing out doesn't require any right. */
-function isOwnSignOut({ isSignIn, token_id }: Holder, resource: string): boolean {
-  return isSignIn === true && resource === grantResource(kmsDeleteReader, { token_id });
+function isOwnSignOut({ isSignIn, token_id }: GrantHolder, resource: string): boolean {
+  return isSignIn === true && resource === computeGrantResource(kmsDeleteReader, { token_id });
 }
 
 /**
  * Checks that the token may reveal secrets in these places. pillar-api checks this too, but repeating the check here
  * keeps someone with only pillar-api's credential from bypassing a token's roles.
  */
-function checkReveals(holder: Holder, reveals: readonly RevealPlace[]): void {
+function checkReveals(holder: GrantHolder, reveals: readonly RevealTarget[]): void {
   if (reveals.length === 0) return;
   if (!holder.rights.includes('reveal'))
     throw new ColonnadeError('forbidden', 'the API token does not have the "reveal" permission');
@@ -135,7 +135,7 @@ function checkReveals(holder: Holder, reveals: readonly RevealPlace[]): void {
 
 async function verifySignature(holders: HolderLookup, grant: string, nowS: number) {
   if (!isCompactToken(grant)) throw invalidGrantError('is not a grant');
-  let holder: Holder | undefined;
+  let holder: GrantHolder | undefined;
   const resolveKey = async ({ kid }: { kid?: string }): Promise<KeyObject> => {
     holder = kid === undefined ? undefined : await holders.find(kid);
     if (holder === undefined) throw invalidGrantError('is not signed by a known API token');
@@ -158,7 +158,7 @@ async function verifySignature(holders: HolderLookup, grant: string, nowS: numbe
   // `maxTokenAge` still applies.
   if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S + 1)
     throw invalidGrantError(`is valid for longer than ${GRANT_LIFETIME_S} s`);
-  return { reader: holder as Holder, claims: claims.data };
+  return { reader: holder as GrantHolder, claims: claims.data };
 }
 
 function constantTimeEqual(a: string, b: string): boolean {
@@ -171,14 +171,14 @@ function invalidGrantError(reason: string): ColonnadeError {
 }
 
 /** The location of a secret to reveal. Without a name, it means every secret of that target type. */
-export type RevealPlace = { tgt_type: TgtType; name?: string };
+export type RevealTarget = { tgt_type: TgtType; name?: string };
 
 /**
  * Whether a token with these scopes may reveal secrets at the given place. This service doesn't know the collection
  * tree, so a collection scope covers every collection here, and pillar-api does the exact check.
  * @param scopes undefined if the token is unrestricted
  */
-function canReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: RevealPlace): boolean {
+function canReveal(scopes: readonly RoleScope[] | undefined, { tgt_type, name }: RevealTarget): boolean {
   if (scopes === undefined) return true;
   return scopes.some(({ tgt_types, collections, name_prefixes }) => {
     if (tgt_types !== undefined && !tgt_types.includes(tgt_type)) return false;
@@ -190,12 +190,12 @@ function canReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: Rev
 /** A request that needs its own grant, and how to describe it in the audit log. */
 type GuardedRequest<Req extends z.ZodType> = {
   endpoint: GrantedEndpoint<Req>;
-  message: Ungranted<Req> & { grant: string };
-  call: Call;
+  message: RequestWithoutGrant<Req> & { grant: string };
+  call: CallContext;
   /** The verb for the audit record. Defaults to the grant's action. */
   verb?: string;
   /** The places where the request decrypts secrets, if any. */
-  reveals?: readonly RevealPlace[];
+  reveals?: readonly RevealTarget[];
   objectRef: ObjectRef;
 };
 
@@ -209,14 +209,14 @@ export type GrantGuard = <T, Req extends z.ZodType>(
   work: (holder: { sub: string; tokenId: string }) => Promise<T>,
 ) => Promise<T>;
 
-export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {
+export function createGrantGuard(grants: Grants, trail: AuditTrail): GrantGuard {
   return async (request, record, work) => {
     const { endpoint, message, call, reveals = [] } = request;
     const act = endpoint.grant;
     const { holder, refusal } = await grants.use(
       message.grant,
       act,
-      grantResource(endpoint, message),
+      computeGrantResource(endpoint, message),
       reveals,
     );
     const span = trail.begin({
@@ -225,7 +225,7 @@ export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {
       call,
       user:
         holder === undefined
-          ? ANONYMOUS
+          ? ANONYMOUS_USER
           : { username: holder.sub, groups: [`colonnade:api-token:${holder.tokenId}`] },
       caller: 'pillar-api',
       objectRef: request.objectRef,

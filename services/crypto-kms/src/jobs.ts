@@ -3,8 +3,8 @@ import { toColonnadeError } from '@colonnade/contracts';
 import type { TaskView } from '@colonnade/identity';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { JobTable } from '@colonnade/service-kit/jobs';
-import type { Readers } from './api-tokens.ts';
-import { type KmsConfig, keyPollMs } from './config.ts';
+import type { TokenRegistry } from './api-tokens.ts';
+import { getKeyPollMs, type KmsConfig } from './config.ts';
 import type { RootKeyCheck } from './keyring/root-key-check.ts';
 import { maintainKey, type RotationOptions } from './keyring/rotation.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -27,7 +27,7 @@ export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) 
 /** pillar-api can't delete these entries along with its own, because that takes an admin's grant. */
 export function tokenJobs(
   { tokensKeepDays: days }: KmsConfig,
-  { readers, dateGuard }: { readers: Readers; dateGuard: DateGuard },
+  { readers, dateGuard }: { readers: TokenRegistry; dateGuard: DateGuard },
   telemetry: Telemetry,
 ) {
   return {
@@ -56,14 +56,14 @@ export function rootKeyJobs(config: KmsConfig, check: RootKeyCheck, telemetry: T
   } satisfies JobTable;
 }
 
-export type KeyParts = { name: string; rotation: RotationOptions; publishEvents(): Promise<void> };
+export type KeyJobDeps = { name: string; rotation: RotationOptions; publishEvents(): Promise<void> };
 
 /** The jobs for each key of the keyring. */
-export function keyJobs(config: KmsConfig, key: KeyParts, telemetry: Telemetry) {
+export function keyJobs(config: KmsConfig, key: KeyJobDeps, telemetry: Telemetry) {
   return {
     maintainKey: {
       // Much shorter than the delay before a new version becomes active.
-      everyMs: keyPollMs(config),
+      everyMs: getKeyPollMs(config),
       waitsFirst: true,
       run: () => maintainKey(key.rotation),
       countFailure: telemetry.countKeyringFault,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyVersion } from '@colonnade/keyring';
-import { eventsSince, type PublishedKey } from './key-events.ts';
+import { computeKeyEvents, type PublishedKey } from './key-events.ts';
 
 const buildVersion = (number: number, overrides: Partial<KeyVersion> = {}): KeyVersion => ({
   version: number,
@@ -25,7 +25,7 @@ const poll = (
   minVersion = 1,
   nowMs = 1000,
 ) => {
-  const result = eventsSince(published, fakeKeyring(versions, minVersion), nowMs);
+  const result = computeKeyEvents(published, fakeKeyring(versions, minVersion), nowMs);
   return { published: result.published, ids: result.events.map(({ id }) => id), events: result.events };
 };
 const getEventTypes = ({ events }: ReturnType<typeof poll>) => events.map(({ type }) => type.split('.')[2]);
@@ -71,7 +71,8 @@ test('concurrent replicas produce the same IDs, and destroying a version again g
     'destroyed',
   ]);
   assert.deepEqual(
-    eventsSince(destroyedAgain.published, fakeKeyring([destroyedVersion(400), active], 2), 5000, 0).events,
+    computeKeyEvents(destroyedAgain.published, fakeKeyring([destroyedVersion(400), active], 2), 5000, 0)
+      .events,
     [],
   );
   const erased = poll(destroyedAgain.published, [destroyedVersion(400), active], 2, 5000);

@@ -1,18 +1,18 @@
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import {
-  buildOwnEvent,
+  buildSystemEvent,
   type CloudEvent,
   encode,
   eventMsgId,
+  getExpectedEventSubject,
   int,
   KEYS_SOURCE,
   type KeyEventType,
   startCall,
-  subjectOfEvent,
   zCloudEvent,
 } from '@colonnade/contracts';
-import type { Keyring, KeyVersion, State } from '@colonnade/keyring';
+import type { Keyring, KeyVersion, KmsState } from '@colonnade/keyring';
 import { zKeyName } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { z } from 'zod';
@@ -22,7 +22,7 @@ const BUDGET_MS = 2000;
 const FOLDER = 'keys-told';
 
 type Options = {
-  state: State;
+  state: KmsState;
   dateGuard: DateGuard;
   bus: Pick<Bus, 'publishDurable'>;
   telemetry: Pick<Telemetry, 'keysRead' | 'keyEventPublished'>;
@@ -43,7 +43,7 @@ export async function openKeyEvents(
   const read = () => state.read(file, zPublishedKey);
   const write = (content: PublishedKey) => state.replace(file, zPublishedKey, content);
   const computeEvents = (last: PublishedKey | undefined) =>
-    eventsSince(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
+    computeKeyEvents(last, keyring, Date.now(), dateGuard.trustedNowMs() ?? 0);
   let published = await read();
   if (published === undefined) {
     published = computeEvents(undefined).published;
@@ -69,7 +69,7 @@ export async function openKeyEvents(
  */
 async function publish(bus: Options['bus'], event: CloudEvent): Promise<void> {
   const payload = encode(zCloudEvent, event);
-  const message = { subject: subjectOfEvent(event), msgId: eventMsgId(event), payload };
+  const message = { subject: getExpectedEventSubject(event), msgId: eventMsgId(event), payload };
   await bus.publishDurable({ ...message, allowDuplicate: true }, startCall(BUDGET_MS));
 }
 
@@ -112,7 +112,7 @@ type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
  * baseline.
  * @param erasedUpToMs a version that is due after this time has not been erased
  */
-export function eventsSince(
+export function computeKeyEvents(
   published: PublishedKey | undefined,
   keyring: KeyringView,
   nowMs: number,
@@ -208,7 +208,7 @@ function buildVersionEvent(
   // A version can be destroyed and restored more than once.
   const idSuffixes = { 'key.destroyed': destroyed_at_ms, 'key.undestroyed': previous?.destroyed_at_ms };
   const idSuffix = type === 'key.destroyed' || type === 'key.undestroyed' ? `.${idSuffixes[type]}` : '';
-  return buildOwnEvent({
+  return buildSystemEvent({
     type,
     source: KEYS_SOURCE,
     subject: `/keys/${name}`,
@@ -231,7 +231,7 @@ function buildMinVersionEvent(
   minVersion: number,
 ): CloudEvent {
   const incarnation = getIncarnation(versions());
-  return buildOwnEvent({
+  return buildSystemEvent({
     type: minVersion > published.min_version ? 'key.barred' : 'key.unbarred',
     source: KEYS_SOURCE,
     subject: `/keys/${name}`,

@@ -1,5 +1,5 @@
 import { createHmac, createSecretKey, randomBytes } from 'node:crypto';
-import { readOrCreate, type State } from '@colonnade/keyring';
+import { type KmsState, readOrCreateEntry } from '@colonnade/keyring';
 import { z } from 'zod';
 
 const zMacFile = z.strictObject({
@@ -19,9 +19,9 @@ export type Mac = (digestHex: string) => string;
  * @throws ColonnadeError `misconfigured` if the file is corrupt or other users can access it; the file is left
  * untouched
  */
-export async function loadMac(state: State): Promise<Mac> {
+export async function loadMac(state: KmsState): Promise<Mac> {
   const file = 'mac-key.json';
-  const { key_hex } = await readOrCreate(state, file, zMacFile, () => ({
+  const { key_hex } = await readOrCreateEntry(state, file, zMacFile, () => ({
     format: 'colonnade-mac-key/1' as const,
     key_hex: randomBytes(32).toString('hex'),
   }));

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { BRIDGE_AUDIENCE, ColonnadeError, IDENTITY_ISSUER, MASTER_TOKEN_TYP } from '@colonnade/contracts';
-import { folderState } from '@colonnade/keyring';
+import { createFolderState } from '@colonnade/keyring';
 import { type JWTPayload, SignJWT } from 'jose';
 import {
   createMasterTokens,
@@ -33,8 +33,8 @@ let now = 1_800_000_000;
 before(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'colonnade-tokens-'));
   const state = path.join(dir, 'state');
-  revocations = await openRevocations(folderState(state), () => now);
-  keys = await loadIdentityKeys(folderState(state));
+  revocations = await openRevocations(createFolderState(state), () => now);
+  keys = await loadIdentityKeys(createFolderState(state));
   tokens = createMasterTokens(keys, revocations, () => now, noIdentity);
 });
 after(() => rm(dir, { recursive: true }));
@@ -172,8 +172,8 @@ test('refuses a previously accepted token once it expires or is revoked', async 
   await revocations.revoke(second.jti, now + 600);
   assert.equal(await tryVerify(second.token), 'is revoked');
   const reopened = createMasterTokens(
-    await loadIdentityKeys(folderState(path.join(dir, 'state'))),
-    await openRevocations(folderState(path.join(dir, 'state')), () => now),
+    await loadIdentityKeys(createFolderState(path.join(dir, 'state'))),
+    await openRevocations(createFolderState(path.join(dir, 'state')), () => now),
     () => now,
     noIdentity,
   );
@@ -192,7 +192,7 @@ test('forgets a revocation once its token must have expired', async () => {
 
 test('does not mistake a missing state folder for "nothing is revoked"', async () => {
   const lostDir = path.join(dir, 'lost');
-  const lostRevocations = await openRevocations(folderState(lostDir), () => now);
+  const lostRevocations = await openRevocations(createFolderState(lostDir), () => now);
   assert.equal(await lostRevocations.isRevoked('deadbeef-0000-4000-8000-000000000000'), false);
   await rm(lostDir, { recursive: true });
   await assert.rejects(lostRevocations.isRevoked('deadbeef-0000-4000-8000-000000000000'), {

@@ -14,7 +14,7 @@ import {
   type PublicJwk,
 } from '@colonnade/contracts';
 import { createMasterVerifier, type VerifyKey } from '@colonnade/identity';
-import { readOrCreate, type State } from '@colonnade/keyring';
+import { type KmsState, readOrCreateEntry } from '@colonnade/keyring';
 import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from './spent-tokens.ts';
@@ -50,9 +50,9 @@ const zKeyFile = z.strictObject({
  * @throws ColonnadeError `misconfigured` if the file is corrupt or other users can access it; the file is left
  * untouched
  */
-export async function loadIdentityKeys(state: State): Promise<IdentityKeys> {
+export async function loadIdentityKeys(state: KmsState): Promise<IdentityKeys> {
   const file = 'identity-key.json';
-  const content = await readOrCreate(state, file, zKeyFile, async () => {
+  const content = await readOrCreateEntry(state, file, zKeyFile, async () => {
     const first = await generatePrivateJwk();
     return { format: 'colonnade-identity-key/1' as const, active: first.kid, keys: [first] };
   });

@@ -1,6 +1,6 @@
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   kmsOpenForApi,
   kmsOpenForMerger,
@@ -9,13 +9,19 @@ import {
   type OpenContext,
   toColonnadeError,
 } from '@colonnade/contracts';
-import { type Keys, openValue } from '@colonnade/keyring';
+import { type KekProvider, openValue } from '@colonnade/keyring';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
-import { audited, auditedVerify, failure, pillarRef, type Trail } from './audit-trail.ts';
-import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
-import { aadOf, checkMergeScope, checkOpenContext } from './context.ts';
+import {
+  type AuditTrail,
+  contextToPillarRef,
+  runAudited,
+  toFailureOutcome,
+  verifyWithAudit,
+} from './audit-trail.ts';
+import { buildOutcomeAnnotations, checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
+import { buildAad, checkMergeScope, checkOpenContext } from './context.ts';
 import { pickFields } from './fields.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
@@ -25,17 +31,21 @@ type Request = z.output<typeof kmsOpenForMerger.request>;
 type Response = z.output<typeof kmsOpenForMerger.response>;
 
 export type MergerOpenDeps = {
-  keys: Keys;
+  keys: KekProvider;
   tokens: MasterTokens;
   limit: RateLimiter;
-  trail: Trail;
+  trail: AuditTrail;
   telemetry: Telemetry;
 };
 
 /** Decrypts the secrets for one merge, authorized by the token of the requesting master. */
 export function createMergerOpenHandler(deps: MergerOpenDeps) {
   const { keys, tokens, limit, trail, telemetry } = deps;
-  const begin = (user: { username: string; groups: readonly string[] }, request: Request, call: Call) =>
+  const begin = (
+    user: { username: string; groups: readonly string[] },
+    request: Request,
+    call: CallContext,
+  ) =>
     trail.begin({
       verb: 'open',
       endpoint: kmsOpenForMerger,
@@ -45,9 +55,9 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
       objectRef: { resource: 'minions', namespace: request.master, name: request.minion_id },
     });
 
-  return async (request: Request, call: Call): Promise<Response> => {
+  return async (request: Request, call: CallContext): Promise<Response> => {
     const { master, minion_id } = request;
-    await auditedVerify(
+    await verifyWithAudit(
       (user) => begin(user, request, call),
       () => tokens.verify(request.token, master),
     );
@@ -56,18 +66,18 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
     try {
       checkBatchBytes(request.items);
       checkRate(limit, master, request.items.length);
-      items = await answerEach(request.items, call, ({ context, enc }) => {
+      items = await processEachItem(request.items, call, ({ context, enc }) => {
         checkMergeScope(context, master, minion_id);
-        return openValue(keys, aadOf(context), enc);
+        return openValue(keys, buildAad(context), enc);
       });
     } catch (error) {
-      await span.complete(failure(toColonnadeError(error)));
+      await span.complete(toFailureOutcome(toColonnadeError(error)));
       throw error;
     }
     telemetry.itemsAnswered('open.merger', items);
     const outcome = {
       code: 200,
-      annotations: { ...outcomeAnnotations(items), ...buildRefusalAnnotations(request, items) },
+      annotations: { ...buildOutcomeAnnotations(items), ...buildRefusalAnnotations(request, items) },
     };
     if (items.some((item) => !item.ok && item.error.code === 'kms_refused'))
       await span.complete({ ...outcome, code: 403, reason: 'kms_refused' });
@@ -94,7 +104,7 @@ function buildRefusalAnnotations(
   const scopes = request.items.flatMap(({ context }, index) => {
     const item = items[index];
     return item !== undefined && !item.ok && item.error.code === 'kms_refused'
-      ? [aadOf(context).slice(0, 512)]
+      ? [buildAad(context).slice(0, 512)]
       : [];
   });
   return Object.fromEntries(
@@ -103,24 +113,24 @@ function buildRefusalAnnotations(
 }
 
 /** Routes that reveal or verify one encrypted value. Each needs a grant for that exact value and context. */
-export function openRoutes(keys: Keys, guard: GrantGuard): Route[] {
+export function openRoutes(keys: KekProvider, guard: GrantGuard): Route[] {
   const open = async ({ context, enc }: { context: OpenContext; enc: Value }) => {
     checkOpenContext(context);
-    return openValue(keys, aadOf(context), enc);
+    return openValue(keys, buildAad(context), enc);
   };
   const buildGuardTarget = ({ context }: { context: OpenContext }) => ({
     reveals: [context],
-    objectRef: pillarRef(context),
+    objectRef: contextToPillarRef(context),
   });
   return [
-    route(kmsOpenForApi, async (message, call) => {
+    createRoute(kmsOpenForApi, async (message, call) => {
       const guarded = { endpoint: kmsOpenForApi, message, call, ...buildGuardTarget(message) };
       const { fields } = message;
       const reveal = async () =>
         fields === undefined ? open(message) : pickFields(await open(message), fields);
-      return { value: await guard(guarded, audited, reveal) };
+      return { value: await guard(guarded, runAudited, reveal) };
     }),
-    route(kmsVerifyForApi, async (message, call) => {
+    createRoute(kmsVerifyForApi, async (message, call) => {
       const guarded = {
         endpoint: kmsVerifyForApi,
         message,
@@ -128,7 +138,7 @@ export function openRoutes(keys: Keys, guard: GrantGuard): Route[] {
         verb: 'verify',
         ...buildGuardTarget(message),
       };
-      await guard(guarded, audited, () => open(message));
+      await guard(guarded, runAudited, () => open(message));
       return {};
     }),
   ];

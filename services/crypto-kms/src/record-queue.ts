@@ -1,4 +1,4 @@
-import { type Call, ColonnadeError, remainingMs, toColonnadeError } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, remainingMs, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit/scheduling';
 import fastq from 'fastq';
 
@@ -11,7 +11,7 @@ export type RecordQueue = AsyncDisposable & {
    * @param publish retries until the stream has the record, and throws only if it can never be stored
    * @throws ColonnadeError `overloaded` if the record wasn't queued, in which case the result must be withheld
    */
-  add(publish: Publish, call: Call): Promise<void>;
+  add(publish: Publish, call: CallContext): Promise<void>;
 };
 
 export type QueueWatcher = {
@@ -62,7 +62,7 @@ export function createRecordQueue(limit: number, watcher: QueueWatcher): RecordQ
     const [admitOldest] = waiting;
     admitOldest?.();
   };
-  const waitAndEnqueue = (publish: Publish, call: Call): Promise<void> =>
+  const waitAndEnqueue = (publish: Publish, call: CallContext): Promise<void> =>
     new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         waiting.delete(admit);

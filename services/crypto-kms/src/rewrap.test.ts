@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { type ColonnadeError, encodeTree, zEnc } from '@colonnade/contracts';
-import { type Kek, type Keys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
+import { type Kek, type KekProvider, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import { fromPlain } from '@colonnade/value';
 
 const keks: Kek[] = ['k1', 'k2'].map((kid) => ({ kid, key: createSecretKey(randomBytes(32)) }));
-const fakeKeys = (active: number, availableKeks = keks): Keys => ({
+const fakeKeys = (active: number, availableKeks = keks): KekProvider => ({
   active: () => keks[active] as Kek,
   find: (kid) => availableKeks.find((kek) => kek.kid === kid),
   prepare: async () => {},

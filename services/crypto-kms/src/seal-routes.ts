@@ -1,7 +1,7 @@
 import type { AuditSpan } from '@colonnade/audit';
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type Enc,
   type Endpoint,
@@ -16,13 +16,13 @@ import {
   LIMITS,
   type OpenContext,
 } from '@colonnade/contracts';
-import { type Keys, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
-import { checkValue, typeOfValue, type Value, ValueError } from '@colonnade/value';
-import { audited, pillarRef, type Trail } from './audit-trail.ts';
-import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
-import { aadOf, checkOpenContext, checkSealContext } from './context.ts';
+import { type KekProvider, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
+import { checkValue, getValueType, type Value, ValueError } from '@colonnade/value';
+import { type AuditTrail, contextToPillarRef, runAudited } from './audit-trail.ts';
+import { buildOutcomeAnnotations, checkBatchBytes, type ItemResult, processEachItem } from './batch.ts';
+import { buildAad, checkOpenContext, checkSealContext } from './context.ts';
 import { changeFields, pickFields } from './fields.ts';
-import type { Generate } from './generate/recipes.ts';
+import type { RecipeGenerator } from './generate/recipes.ts';
 import type { GrantGuard } from './grants.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -33,17 +33,17 @@ import type { Telemetry } from './telemetry.ts';
 const ITEM_OVERHEAD_BYTES = 512;
 
 /** Routes that pillar-api uses to maintain its stored values. They don't act on behalf of a user. */
-export function upkeepRoutes(
-  keys: Keys,
-  trail: Trail,
+export function maintenanceRoutes(
+  keys: KekProvider,
+  trail: AuditTrail,
   telemetry: Telemetry,
-  createGenerator: () => Generate,
+  createGenerator: () => RecipeGenerator,
 ): Route[] {
   /** Writes one audit record for the whole batch. Each failed item carries its own error. */
   const handleBatch = async <R>(
     verb: string,
     endpoint: Endpoint,
-    call: Call,
+    call: CallContext,
     work: () => Promise<ItemResult<R>[]>,
   ) => {
     const span = trail.begin({
@@ -56,19 +56,19 @@ export function upkeepRoutes(
     });
     const items = await work();
     telemetry.itemsAnswered(verb, items);
-    await trail.later(span, { code: 200, annotations: outcomeAnnotations(items) }, call);
+    await trail.later(span, { code: 200, annotations: buildOutcomeAnnotations(items) }, call);
     return { items };
   };
   return [
-    route(kmsSeal, ({ items }, call) =>
+    createRoute(kmsSeal, ({ items }, call) =>
       handleBatch('seal', kmsSeal, call, () => sealBatch(keys, items, call)),
     ),
-    route(kmsFields, ({ items }, call) =>
+    createRoute(kmsFields, ({ items }, call) =>
       handleBatch('seal', kmsFields, call, async () => {
         checkBatchBytes(items.flatMap(({ keep, also }) => [keep ?? [], also ?? []].flat()));
         await keys.prepare(items.length);
         const generate = createGenerator();
-        return answerEach(items, call, async (change) => {
+        return processEachItem(items, call, async (change) => {
           checkSealContext(change.context);
           const { plaintext, made } = await changeFields(keys, generate, change);
           return { enc: sealItem(keys, change.context, plaintext), made };
@@ -76,33 +76,33 @@ export function upkeepRoutes(
       }),
     ),
     // Checks that stored values still decrypt in their contexts, without returning the plaintext.
-    route(kmsCheck, ({ items }, call) =>
+    createRoute(kmsCheck, ({ items }, call) =>
       handleBatch('check', kmsCheck, call, async () => {
         checkBatchBytes(items);
-        return answerEach(items, call, ({ context, enc }): Record<string, never> => {
+        return processEachItem(items, call, ({ context, enc }): Record<string, never> => {
           checkOpenContext(context);
-          openValue(keys, aadOf(context), enc);
+          openValue(keys, buildAad(context), enc);
           return {};
         });
       }),
     ),
-    route(kmsTypes, ({ items }, call) =>
+    createRoute(kmsTypes, ({ items }, call) =>
       handleBatch('check', kmsTypes, call, async () => {
         checkBatchBytes(items);
-        return answerEach(items, call, ({ context, enc, field }) => {
+        return processEachItem(items, call, ({ context, enc, field }) => {
           checkOpenContext(context);
-          const value = openValue(keys, aadOf(context), enc);
-          return typeOfValue(field === undefined ? value : (pickFields(value, [field])[field] ?? null));
+          const value = openValue(keys, buildAad(context), enc);
+          return getValueType(field === undefined ? value : (pickFields(value, [field])[field] ?? null));
         });
       }),
     ),
     // Moves stored values to the active key. Only their wrapping changes.
-    route(kmsRewrap, ({ items }, call) =>
+    createRoute(kmsRewrap, ({ items }, call) =>
       handleBatch('rewrap', kmsRewrap, call, async () => {
         await keys.prepare(items.length);
-        return answerEach(items, call, ({ context, ...wrapping }) => {
+        return processEachItem(items, call, ({ context, ...wrapping }) => {
           checkOpenContext(context);
-          return rewrapDek(keys, aadOf(context), wrapping);
+          return rewrapDek(keys, buildAad(context), wrapping);
         });
       }),
     ),
@@ -110,13 +110,13 @@ export function upkeepRoutes(
 }
 
 async function sealBatch(
-  keys: Keys,
+  keys: KekProvider,
   items: readonly { context: OpenContext; value: Value }[],
-  call: Call,
+  call: CallContext,
 ): Promise<ItemResult<Enc>[]> {
   await keys.prepare(items.length);
   let replyBytes = 0;
-  const sealed = await answerEach(items, call, ({ context, value }) => {
+  const sealed = await processEachItem(items, call, ({ context, value }) => {
     const enc = sealItem(keys, context, value);
     replyBytes += enc.$enc.ct_b64.length + ITEM_OVERHEAD_BYTES;
     return enc;
@@ -128,10 +128,10 @@ async function sealBatch(
   );
 }
 
-function sealItem(keys: Keys, context: OpenContext, value: Value): Enc {
+function sealItem(keys: KekProvider, context: OpenContext, value: Value): Enc {
   checkSealContext(context);
   assertPlaintext(value);
-  const enc = sealValue(keys, aadOf(context), value);
+  const enc = sealValue(keys, buildAad(context), value);
   const sealedBytes = (enc.$enc.ct_b64.length / 4) * 3 - 18;
   if (sealedBytes > LIMITS.valueBytes)
     throw new ColonnadeError('too_large', `the value is over ${LIMITS.valueBytes} bytes`, { field: 'value' });
@@ -158,10 +158,10 @@ const MAX_RECORDED_MOVES = 5;
  * Re-encrypts values for new contexts. That changes who can read a secret, so it has the same requirement as a reveal:
  * a single-use grant for exactly these contexts, from a user who may read secrets.
  */
-export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry): Route {
-  return route(kmsReseal, async (message, call) => {
+export function resealRoute(keys: KekProvider, guard: GrantGuard, telemetry: Telemetry): Route {
+  return createRoute(kmsReseal, async (message, call) => {
     const { items } = message;
-    const moves = items.map(({ from, to }) => ({ from: aadOf(from), to: aadOf(to) }));
+    const moves = items.map(({ from, to }) => ({ from: buildAad(from), to: buildAad(to) }));
     const [first] = items;
     const isSingleItem = items.length === 1 && first !== undefined;
     const request = {
@@ -169,17 +169,20 @@ export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry)
       message,
       call,
       reveals: items.map(({ from }) => from),
-      objectRef: isSingleItem ? pillarRef(first.from) : { resource: 'pillars' },
+      objectRef: isSingleItem ? contextToPillarRef(first.from) : { resource: 'pillars' },
     };
     const record = (span: AuditSpan, work: () => Promise<ResealResults>) =>
-      audited(span, work, (results) => ({ ...buildMoveAnnotations(moves), ...outcomeAnnotations(results) }));
+      runAudited(span, work, (results) => ({
+        ...buildMoveAnnotations(moves),
+        ...buildOutcomeAnnotations(results),
+      }));
     const results = await guard(request, record, async () => {
       checkBatchBytes(items);
       await keys.prepare(items.length);
-      return await answerEach(items, call, ({ from, to, enc }) => {
+      return await processEachItem(items, call, ({ from, to, enc }) => {
         checkOpenContext(from);
         checkSealContext(to);
-        return resealValue(keys, { from: aadOf(from), to: aadOf(to) }, enc);
+        return resealValue(keys, { from: buildAad(from), to: buildAad(to) }, enc);
       });
     });
     telemetry.itemsAnswered('reseal', results);

@@ -1,21 +1,33 @@
-import { type Route, route } from '@colonnade/bus';
-import { ColonnadeError, identityNotes, kmsSignIn, kmsTradeToken, LIMITS } from '@colonnade/contracts';
-import { readerRights, revealScopes, type SignInCheck } from '@colonnade/identity';
-import type { Readers } from './api-tokens.ts';
-import { auditedChange, auditedVerify, type BeginAs, type Trail } from './audit-trail.ts';
+import { createRoute, type Route } from '@colonnade/bus';
+import {
+  buildIdentityAnnotations,
+  ColonnadeError,
+  kmsSignIn,
+  kmsTradeToken,
+  LIMITS,
+} from '@colonnade/contracts';
+import { getReaderRights, getRevealScopes, type SignInCheck } from '@colonnade/identity';
+import type { TokenRegistry } from './api-tokens.ts';
+import { type AuditTrail, type BeginAuditSpan, runAuditedChange, verifyWithAudit } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
 import type { SignIns } from './sign-ins.ts';
 
-type Deps = { check: SignInCheck; signIns: SignIns; readers: Readers; guard: GrantGuard; trail: Trail };
+type Deps = {
+  check: SignInCheck;
+  signIns: SignIns;
+  readers: TokenRegistry;
+  guard: GrantGuard;
+  trail: AuditTrail;
+};
 
 /** Routes for the two ways to sign in: with an issuer's token, or with a grant from an API token. */
 export function signInRoutes({ check, signIns, readers, guard, trail }: Deps): Route[] {
   return [
-    route(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex, access_token }, call) => {
+    createRoute(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex, access_token }, call) => {
       const objectRef = { resource: 'sign-ins', name: token_id };
-      const begin: BeginAs = (user) =>
+      const begin: BeginAuditSpan = (user) =>
         trail.begin({ verb: 'sign-in', endpoint: kmsSignIn, call, user, caller: 'pillar-api', objectRef });
-      const signedIn = await auditedVerify(begin, async () => {
+      const signedIn = await verifyWithAudit(begin, async () => {
         const checked = await check({ token: proof, accessToken: access_token }, rule, Date.now()).catch(
           rethrowAsKmsError,
         );
@@ -23,28 +35,32 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Deps): R
         throw new ColonnadeError('unauthorized', 'token_id does not match the ID token');
       });
       const { sub, identity, expiresAtMs: expires_at_ms } = signedIn;
-      const rights = { rights: readerRights(signedIn), ...revealScopes(signedIn) };
+      const rights = { rights: getReaderRights(signedIn), ...getRevealScopes(signedIn) };
       const entry = { token_id, grant_key_hex, sub, kind: identity.kind, expires_at_ms, ...rights };
-      await auditedChange(
+      await runAuditedChange(
         begin({ username: sub, groups: [`colonnade:api-token:${token_id}`] }),
         () => signIns.add(entry, Date.now()),
-        () => identityNotes({ identity }),
+        () => buildIdentityAnnotations({ identity }),
       );
       return {};
     }),
-    route(kmsTradeToken, (message, call) => {
+    createRoute(kmsTradeToken, (message, call) => {
       const { token_id, grant_key_hex } = message;
       const objectRef = { resource: 'sign-ins', name: token_id };
-      return guard({ endpoint: kmsTradeToken, message, call, objectRef }, auditedChange, async (holder) => {
-        // Otherwise a sign-in could extend itself forever.
-        if ((await readers.find(holder.tokenId)) === undefined)
-          throw new ColonnadeError('forbidden', 'only an API token can be exchanged for a sign-in');
-        const nowMs = Date.now();
-        const parent = { kind: 'traded' as const, sub: holder.sub, parent_id: holder.tokenId, rights: [] };
-        const expires_at_ms = nowMs + LIMITS.tradedSignInMs;
-        await signIns.add({ ...parent, token_id, grant_key_hex, expires_at_ms }, nowMs);
-        return {};
-      });
+      return guard(
+        { endpoint: kmsTradeToken, message, call, objectRef },
+        runAuditedChange,
+        async (holder) => {
+          // Otherwise a sign-in could extend itself forever.
+          if ((await readers.find(holder.tokenId)) === undefined)
+            throw new ColonnadeError('forbidden', 'only an API token can be exchanged for a sign-in');
+          const nowMs = Date.now();
+          const parent = { kind: 'traded' as const, sub: holder.sub, parent_id: holder.tokenId, rights: [] };
+          const expires_at_ms = nowMs + LIMITS.tradedSignInMs;
+          await signIns.add({ ...parent, token_id, grant_key_hex, expires_at_ms }, nowMs);
+          return {};
+        },
+      );
     }),
   ];
 }

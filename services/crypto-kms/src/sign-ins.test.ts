@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import type { State } from '@colonnade/keyring';
+import type { KmsState } from '@colonnade/keyring';
 import { openSignIns } from './sign-ins.ts';
 
-function createMemoryState(entries: Map<string, unknown>): State {
+function createMemoryState(entries: Map<string, unknown>): KmsState {
   const state = {
     open() {},
     async refresh() {},
@@ -14,7 +14,7 @@ function createMemoryState(entries: Map<string, unknown>): State {
     create: async (name: string, _: unknown, content: unknown) => Boolean(entries.set(name, content)),
     remove: async (name: string) => entries.delete(name),
   };
-  return state as unknown as State;
+  return state as unknown as KmsState;
 }
 
 const buildSignIn = (sub: string, expires_at_ms: number) => ({

@@ -1,10 +1,10 @@
-import { ColonnadeError, int, LIMITS, READER_RIGHTS, zScope } from '@colonnade/contracts';
+import { ColonnadeError, int, LIMITS, READER_RIGHTS, zRoleScope } from '@colonnade/contracts';
 import { ROOT_KEY_SUB } from '@colonnade/identity';
-import { removeExpired, type State } from '@colonnade/keyring';
+import { type KmsState, removeExpiredEntries } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { z } from 'zod';
-import type { Readers } from './api-tokens.ts';
-import type { Holder } from './grants.ts';
+import type { TokenRegistry } from './api-tokens.ts';
+import type { GrantHolder } from './grants.ts';
 
 const GROUP = 'sign-ins';
 const ID = /^[0-9a-f]{32}$/u;
@@ -18,7 +18,7 @@ const zSignIn = z.strictObject({
   parent_id: z.string().optional(),
   rights: z.array(z.enum(READER_RIGHTS)),
   /** The scopes in which the sign-in may reveal secrets. If absent, it may reveal anywhere. */
-  reveal_scopes: z.array(zScope).min(1).optional(),
+  reveal_scopes: z.array(zRoleScope).min(1).optional(),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
   expires_at_ms: int({ min: 0 }),
   ended: z.boolean(),
@@ -31,7 +31,7 @@ type SignIn = z.output<typeof zSignIn>;
  */
 export type SignIns = {
   /** Returns the holder of a sign-in, or undefined if there is none or it has been ended. */
-  find(tokenId: string): Promise<Holder | undefined>;
+  find(tokenId: string): Promise<GrantHolder | undefined>;
   /**
    * Adds a sign-in and removes expired ones.
    * @throws ColonnadeError `unauthorized` if the ID was already used, or `rate_limited`
@@ -42,8 +42,8 @@ export type SignIns = {
 };
 
 export function openSignIns(
-  state: State,
-  tokenRegistry: Pick<Readers, 'find'>,
+  state: KmsState,
+  tokenRegistry: Pick<TokenRegistry, 'find'>,
   dateGuard: DateGuard,
 ): SignIns {
   state.open(GROUP);
@@ -93,7 +93,7 @@ export function openSignIns(
  * @throws ColonnadeError `rate_limited`
  */
 async function pruneAndEnforceLimits(
-  state: State,
+  state: KmsState,
   sub: string,
   nowMs: number,
   dateGuard: DateGuard,
@@ -101,7 +101,7 @@ async function pruneAndEnforceLimits(
   await state.refresh();
   const canRemove = dateGuard.trustedNowMs() !== undefined || state.list(GROUP).length >= LIMITS.signIns;
   const unexpired: SignIn[] = [];
-  await removeExpired(state, GROUP, zSignIn, (signIn) => {
+  await removeExpiredEntries(state, GROUP, zSignIn, (signIn) => {
     if (signIn.expires_at_ms <= nowMs) return canRemove;
     unexpired.push(signIn);
     return false;

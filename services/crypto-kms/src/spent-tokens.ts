@@ -2,8 +2,14 @@ import { createHash } from 'node:crypto';
 import { open, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, int, KMS_USED_KEEP_MS, KMS_USED_PREFIX } from '@colonnade/contracts';
-import { listStateDir, openStateDir, removeExpired, type State, stateFault } from '@colonnade/keyring';
+import { ColonnadeError, int, KMS_USED_PREFIX, KMS_USED_RETENTION_MS } from '@colonnade/contracts';
+import {
+  type KmsState,
+  listStateDir,
+  openStateDir,
+  removeExpiredEntries,
+  toStateError,
+} from '@colonnade/keyring';
 import { z } from 'zod';
 
 export type Revocations = {
@@ -21,10 +27,10 @@ const zRevocation = z.strictObject({ until_s: int({ min: 0 }) });
  * each other's changes or fall out of sync. A file is removed once its token is sure to have expired.
  * @param nowS must never be ahead, or a revoked token would work again once the date is corrected
  */
-export async function openRevocations(state: State, nowS: () => number): Promise<Revocations> {
+export async function openRevocations(state: KmsState, nowS: () => number): Promise<Revocations> {
   const dir = 'revoked';
   state.open(dir);
-  const prune = () => removeExpired(state, dir, zRevocation, ({ until_s }) => until_s < nowS());
+  const prune = () => removeExpiredEntries(state, dir, zRevocation, ({ until_s }) => until_s < nowS());
   await prune();
   return {
     async revoke(jti, untilS) {
@@ -69,7 +75,7 @@ export function openUsedGrants(stateDir: string): UsedGrants {
         await handle.close();
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-        throw stateFault(error);
+        throw toStateError(error);
       }
       liveCount += 1;
       return true;
@@ -81,7 +87,7 @@ export function openUsedGrants(stateDir: string): UsedGrants {
  * Stores one empty message per used grant. NATS rejects a second message on the same subject, and expires the first
  * automatically.
  */
-export function usedGrantsInStream(bus: Pick<Bus, 'putEntry'>): UsedGrants {
+export function createStreamUsedGrants(bus: Pick<Bus, 'putEntry'>): UsedGrants {
   return {
     use: (kid, jti) =>
       bus.putEntry(`${KMS_USED_PREFIX}.${hashGrantId(kid, jti)}`, new Uint8Array(), { ifAbsent: true }),
@@ -104,7 +110,7 @@ async function prune(dir: string): Promise<number> {
       ({ mtimeMs }) => mtimeMs,
       () => undefined,
     );
-    if (usedMs !== undefined && Date.now() - usedMs > KMS_USED_KEEP_MS) await rm(file, { force: true });
+    if (usedMs !== undefined && Date.now() - usedMs > KMS_USED_RETENTION_MS) await rm(file, { force: true });
     else liveCount += 1;
   }
   return liveCount;

@@ -1,8 +1,8 @@
 import type { ColonnadeError } from '@colonnade/contracts';
-import { type KeyVersion, USES_LIMIT } from '@colonnade/keyring';
+import { type KeyVersion, MAX_KEY_USES } from '@colonnade/keyring';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { countOutcomes, type ItemResult } from './batch.ts';
-import { PREPUBLISH_LEAST_S } from './config.ts';
+import { MIN_PREPUBLISH_S } from './config.ts';
 
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -78,7 +78,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
         if (state !== 'active' || encryptions < warnAt || warnedKids.has(kid)) continue;
         warnedKids.add(kid);
         logger.warn(
-          { kid, encryptions, limit: USES_LIMIT },
+          { kid, encryptions, limit: MAX_KEY_USES },
           'the key is approaching its encryption limit: rotate it',
         );
       }
@@ -101,7 +101,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     oldTokensFault: (error: unknown) => logger.warn({ err: error }, 'expired API tokens cannot be deleted'),
     prepublishedTooShort: (seconds: number) =>
       logger.warn(
-        { seconds, least: PREPUBLISH_LEAST_S },
+        { seconds, least: MIN_PREPUBLISH_S },
         'KMS_KEY_PREPUBLISH_S is short: a new key may sign before all verifiers know it',
       ),
     keyMissing: () =>

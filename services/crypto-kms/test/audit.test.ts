@@ -18,7 +18,13 @@ import {
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { call as callWithin, makeApiToken, type PreparedKms, prepareKms, rejects } from './support.ts';
+import {
+  assertRejectsWithCode,
+  call as callWithin,
+  makeApiToken,
+  type PreparedKms,
+  prepareKms,
+} from './support.ts';
 
 const BUFFER = 3;
 /** With no stream, the service retries a record for several seconds before it refuses. */
@@ -84,8 +90,8 @@ async function countPending(): Promise<number> {
 
 test('does nothing that needs an audit record while records cannot be stored', async () => {
   await removeStream();
-  await rejects(reveal(), 'bus_unavailable');
-  await rejects(
+  await assertRejectsWithCode(reveal(), 'bus_unavailable');
+  await assertRejectsWithCode(
     kms
       .granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 })
       .then((request) => api.request(kmsIssueMaster, request, call())),
@@ -99,15 +105,18 @@ test('does nothing that needs an audit record while records cannot be stored', a
     grant_key_hex: deriveGrantKey(reader.token).toString('hex'),
     expires_at_ms: null,
   };
-  await rejects(api.request(kmsPutReader, await kms.granted(kmsPutReader, put), call()), 'bus_unavailable');
+  await assertRejectsWithCode(
+    api.request(kmsPutReader, await kms.granted(kmsPutReader, put), call()),
+    'bus_unavailable',
+  );
   assert.equal((await readdir(path.join(kms.stateDir, 'readers'))).length, 1);
-  await rejects(
+  await assertRejectsWithCode(
     api.request(kmsRevokeIdentity, await kms.granted(kmsRevokeIdentity, { jti }), call()),
     'bus_unavailable',
   );
   assert.deepEqual(await readdir(path.join(kms.stateDir, 'revoked')), []);
   // Even a refusal needs a record.
-  await rejects(
+  await assertRejectsWithCode(
     merger.request(
       kmsOpenForMerger,
       { token: 'x', master: 'm1', minion_id: 'a', items: [{ context, enc }] },

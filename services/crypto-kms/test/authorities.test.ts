@@ -5,7 +5,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { kmsCreateAuthority, kmsFields, kmsListAuthorities, kmsRotateAuthority } from '@colonnade/contracts';
 import { moveToStream, toRootKey } from '@colonnade/keyring';
-import { call, prepareKms, rejects } from './support.ts';
+import { assertRejectsWithCode, call, prepareKms } from './support.ts';
 
 const BUDGET_MS = 30_000;
 const context = { tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', name: 'tls' };
@@ -38,7 +38,7 @@ for (const KMS_STATE of ['folder', 'stream'])
     };
     const steps = await Promise.allSettled([rotate(), rotate()]);
     assert.deepEqual(steps.map(({ status }) => status).sort(), ['fulfilled', 'rejected']);
-    await rejects(create(), 'already_exists');
+    await assertRejectsWithCode(create(), 'already_exists');
     await first[Symbol.asyncDispose]();
 
     const KMS_OLD_ROOT_KEY_FILE = path.join(kms.dir, 'old-root');

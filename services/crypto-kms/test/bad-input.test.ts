@@ -14,7 +14,7 @@ import {
   LIMITS,
 } from '@colonnade/contracts';
 import { headers, type NatsConnection } from '../../../test/support/real-bus.ts';
-import { call, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;
 let api: NatsConnection;
@@ -228,5 +228,8 @@ test('rate-limits and audits a master that asks for too much, without affecting 
 
 test('a caller can reach only its own endpoints', async () => {
   const bus = await kms.bus.as('pillar-merger');
-  await rejects(bus.request(kmsMac, { sha256_hex: 'ab'.repeat(32) }, call()), 'bus_unavailable');
+  await assertRejectsWithCode(
+    bus.request(kmsMac, { sha256_hex: 'ab'.repeat(32) }, call()),
+    'bus_unavailable',
+  );
 });

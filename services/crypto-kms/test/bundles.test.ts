@@ -13,8 +13,8 @@ import {
   rootTarget,
   zEnc,
 } from '@colonnade/contracts';
-import { decrypt, type Keys } from '@colonnade/keyring';
-import { bundleKey } from '../src/bundles.ts';
+import { decrypt, type KekProvider } from '@colonnade/keyring';
+import { deriveBundleKey } from '../src/bundles.ts';
 import { call, prepareKms } from './support.ts';
 
 const kms = await prepareKms();
@@ -135,9 +135,12 @@ test('a refused merge neither affects the others in its group nor benefits from 
 
 test("a bundle's key depends only on the key version, and is lost with it", () => {
   const fakeKeys = (bytes?: Buffer) =>
-    ({ find: (kid) => bytes && { kid, key: createSecretKey(bytes) } }) as Keys;
+    ({ find: (kid) => bytes && { kid, key: createSecretKey(bytes) } }) as KekProvider;
   const bytes = randomBytes(32);
-  assert.deepEqual(bundleKey(fakeKeys(bytes), label), bundleKey(fakeKeys(bytes), label));
-  assert.notDeepEqual(bundleKey(fakeKeys(bytes), label), bundleKey(fakeKeys(randomBytes(32)), label));
-  assert.throws(() => bundleKey(fakeKeys(), label), { code: 'kid_unknown' });
+  assert.deepEqual(deriveBundleKey(fakeKeys(bytes), label), deriveBundleKey(fakeKeys(bytes), label));
+  assert.notDeepEqual(
+    deriveBundleKey(fakeKeys(bytes), label),
+    deriveBundleKey(fakeKeys(randomBytes(32)), label),
+  );
+  assert.throws(() => deriveBundleKey(fakeKeys(), label), { code: 'kid_unknown' });
 });

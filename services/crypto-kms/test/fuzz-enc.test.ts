@@ -2,17 +2,22 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { type Enc, encodeTree, zEnc } from '@colonnade/contracts';
-import { type Kek, type Keys, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
+import { type Kek, type KekProvider, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
-import { assertRefused, fuzzRuns, mutantsOf, textChanges } from '../../../test/support/fuzz.ts';
-import { encMutants } from '../../../test/support/fuzz-enc.ts';
+import {
+  arbitraryMutants,
+  arbitraryTextMutation,
+  assertRefused,
+  getFuzzOptions,
+} from '../../../test/support/fuzz.ts';
+import { arbitraryEncMutants } from '../../../test/support/fuzz-enc.ts';
 import { fc } from '../../../test/support/property.ts';
 
 const keks: Kek[] = ['pillars-v1', 'pillars-v2'].map((kid) => ({
   kid,
   key: createSecretKey(randomBytes(32)),
 }));
-const fakeKeys = (active: number): Keys => ({
+const fakeKeys = (active: number): KekProvider => ({
   active: () => keks[active] as Kek,
   find: (kid) => keks.find((kek) => kek.kid === kid),
   prepare: async () => {},
@@ -22,7 +27,8 @@ const AAD = 'minion:web1:minion_id:web1;master:m1:db.password';
 const OTHER = 'minion:web2:minion_id:web2;master:m1:db.password';
 const SECRET = 'correct horse battery staple';
 
-const seal = (keys: Keys, aad: string, value: string): Value => encodeTree(zEnc, sealValue(keys, aad, value));
+const seal = (keys: KekProvider, aad: string, value: string): Value =>
+  encodeTree(zEnc, sealValue(keys, aad, value));
 /** The values that decrypt here, with their plaintext. The one value left out was encrypted for a different context. */
 const validValues = [
   { sealed: seal(KEYS, AAD, SECRET), plain: SECRET },
@@ -50,11 +56,11 @@ function parse(text: string): Value | undefined {
 }
 
 test('a mutated value decrypts only if it is equivalent to one that was encrypted here', async () => {
-  const runs = fuzzRuns(4000);
+  const runs = getFuzzOptions(4000);
   let opened = 0;
   let read = 0;
   await fc.assert(
-    fc.asyncProperty(encMutants(genuine), async (text) => {
+    fc.asyncProperty(arbitraryEncMutants(genuine), async (text) => {
       const value = parse(text);
       if (value === undefined) return;
       read += 1;
@@ -87,7 +93,7 @@ test('a mutated wrapping is rewrapped only if it is equivalent to one that was c
     fc.asyncProperty(
       changed,
       fc.constantFrom(...names),
-      textChanges(texts),
+      arbitraryTextMutation(texts),
       fc.boolean(),
       async (...args) => {
         const [[base, other, swapped], name, change, isChanged] = args;
@@ -100,16 +106,20 @@ test('a mutated wrapping is rewrapped only if it is equivalent to one that was c
         await assertRefused(() => rewrapDek(fakeKeys(1), AAD, wrapping), refusal);
       },
     ),
-    fuzzRuns(1500),
+    getFuzzOptions(1500),
   );
 });
 
 test('nothing decrypts in a context that differs in any way', async () => {
   await fc.assert(
-    fc.asyncProperty(mutantsOf([AAD, OTHER]), fc.constantFrom(...validValues), async (aad, { sealed }) => {
-      if (Buffer.from(aad).equals(Buffer.from(AAD))) return;
-      await assertRefused(() => openValue(KEYS, aad, sealed), refusal);
-    }),
-    fuzzRuns(1000),
+    fc.asyncProperty(
+      arbitraryMutants([AAD, OTHER]),
+      fc.constantFrom(...validValues),
+      async (aad, { sealed }) => {
+        if (Buffer.from(aad).equals(Buffer.from(AAD))) return;
+        await assertRefused(() => openValue(KEYS, aad, sealed), refusal);
+      },
+    ),
+    getFuzzOptions(1000),
   );
 });

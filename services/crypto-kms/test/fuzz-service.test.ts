@@ -7,10 +7,10 @@ import {
   HEADER_BUDGET_MS,
   HEADER_REPLY_KEY,
   kmsCheck,
-  kmsEnrol,
+  kmsCreateEnrollment,
+  kmsEnroll,
   kmsIssueMaster,
   kmsIssueTask,
-  kmsMakeEnrolment,
   kmsOpenForApi,
   kmsOpenForMerger,
   kmsRenewWorkload,
@@ -19,8 +19,8 @@ import {
   zEnc,
 } from '@colonnade/contracts';
 import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
-import { assertNoSecretIn, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
-import { type EncFields, encMutants, encText } from '../../../test/support/fuzz-enc.ts';
+import { arbitraryMutants, assertNoSecretIn, getFuzzOptions } from '../../../test/support/fuzz.ts';
+import { arbitraryEncMutants, type EncFields, formatEncValue } from '../../../test/support/fuzz-enc.ts';
 import { fc } from '../../../test/support/property.ts';
 import { headers, type NatsConnection } from '../../../test/support/real-bus.ts';
 import { call, type PreparedKms, prepareKms } from './support.ts';
@@ -73,13 +73,13 @@ describe('fuzzing a running KMS', () => {
     genuine: readonly string[],
     buildBody: (token: string) => object,
   ) {
-    const property = fc.asyncProperty(mutantsOf(genuine), async (token) => {
+    const property = fc.asyncProperty(arbitraryMutants(genuine), async (token) => {
       if (genuine.includes(token)) return;
       const { code, text } = await sendRaw(connection, subject, JSON.stringify(buildBody(token)));
       assert.ok(['unauthorized', 'bad_request'].includes(code), `${code}: ${text}`);
       assertNoSecretIn(text, [...genuine, SECRET]);
     });
-    await fc.assert(property, fuzzRuns(250));
+    await fc.assert(property, getFuzzOptions(250));
   }
 
   test('refuses mutated master tokens, identities, grants and one-time tokens, and still accepts the originals', async () => {
@@ -110,10 +110,10 @@ describe('fuzzing a running KMS', () => {
 
     const workload = { kind: 'service', service: 'shop' } as const;
     const sid = randomUUID();
-    const enrollRequest = await kms.granted(kmsMakeEnrolment, { workload, sid, lifetime_s: 600 });
-    const { token: oneTimeToken } = await api.request(kmsMakeEnrolment, enrollRequest, call());
-    await assertRefusesMutants(rawApi, kmsEnrol.subject, [oneTimeToken], (token) => ({ token }));
-    const { token: service } = await api.request(kmsEnrol, { token: oneTimeToken }, call());
+    const enrollRequest = await kms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+    const { token: oneTimeToken } = await api.request(kmsCreateEnrollment, enrollRequest, call());
+    await assertRefusesMutants(rawApi, kmsEnroll.subject, [oneTimeToken], (token) => ({ token }));
+    const { token: service } = await api.request(kmsEnroll, { token: oneTimeToken }, call());
 
     const taskRequest = await kms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
     const task = await api.request(kmsIssueTask, taskRequest, call());
@@ -137,38 +137,41 @@ describe('fuzzing a running KMS', () => {
       ).items;
     };
     await fc.assert(
-      fc.asyncProperty(fc.array(encMutants(genuine), { minLength: 1, maxLength: BATCH }), async (texts) => {
-        const small = texts.filter((text) => text.length < 20_000 && isMessage(text));
-        if (small.length === 0) return;
-        const values = small.map((text) => parseValue(text));
-        const body = `{"items":[${small.map((text) => `{"context":${contextText},"enc":${text}}`).join(',')}]}`;
-        const checked = await sendRaw(rawApi, kmsCheck.subject, body);
-        assert.equal(checked.code, 'ok', checked.text);
-        assertNoSecretIn(checked.text, [SECRET]);
-        const opened = await open(values);
-        for (const [i, { ok }] of (
-          JSON.parse(checked.text) as { items: { ok: boolean }[] }
-        ).items.entries()) {
-          const index = sealed.findIndex((candidate) => valuesEqual(candidate, values[i] as Value));
-          assert.equal(ok, index >= 0, small[i]);
-          const item = opened[i];
-          if (item?.ok) assert.equal(item.result, [SECRET, 'another'][index], small[i]);
-          else assert.match(String(item?.error.code), /^(?:value_invalid|kid_unknown|decrypt_failed)$/u);
-          assert.equal(item?.ok, ok, small[i]);
-        }
-      }),
-      fuzzRuns(60),
+      fc.asyncProperty(
+        fc.array(arbitraryEncMutants(genuine), { minLength: 1, maxLength: BATCH }),
+        async (texts) => {
+          const small = texts.filter((text) => text.length < 20_000 && isMessage(text));
+          if (small.length === 0) return;
+          const values = small.map((text) => parseValue(text));
+          const body = `{"items":[${small.map((text) => `{"context":${contextText},"enc":${text}}`).join(',')}]}`;
+          const checked = await sendRaw(rawApi, kmsCheck.subject, body);
+          assert.equal(checked.code, 'ok', checked.text);
+          assertNoSecretIn(checked.text, [SECRET]);
+          const opened = await open(values);
+          for (const [i, { ok }] of (
+            JSON.parse(checked.text) as { items: { ok: boolean }[] }
+          ).items.entries()) {
+            const index = sealed.findIndex((candidate) => valuesEqual(candidate, values[i] as Value));
+            assert.equal(ok, index >= 0, small[i]);
+            const item = opened[i];
+            if (item?.ok) assert.equal(item.result, [SECRET, 'another'][index], small[i]);
+            else assert.match(String(item?.error.code), /^(?:value_invalid|kid_unknown|decrypt_failed)$/u);
+            assert.equal(item?.ok, ok, small[i]);
+          }
+        },
+      ),
+      getFuzzOptions(60),
     );
   });
 
   test('gives a documented reply that leaks no secret, however a message is mutated', async () => {
     const genuine = sealed.map((value) => (toPlain(value) as { $enc: EncFields }).$enc);
-    const enc = encText(genuine[0] as EncFields);
+    const enc = formatEncValue(genuine[0] as EncFields);
     const item = `{"context":${JSON.stringify(context)},"enc":${enc}}`;
     const message = `{"token":"${master}","master":"m1","minion_id":"web1","items":[${item}]}`;
     const mutant = fc.oneof(
-      mutantsOf([message]),
-      encMutants(genuine).map((text) => message.replace(enc, () => text)),
+      arbitraryMutants([message]),
+      arbitraryEncMutants(genuine).map((text) => message.replace(enc, () => text)),
       fc
         .constantFrom('items', 'token', 'master', 'enc')
         .map((name) => message.replace(/\}$/u, `,"${name}":null}`)),
@@ -180,7 +183,7 @@ describe('fuzzing a running KMS', () => {
         assert.ok(codes.includes(reply.code), `${reply.code}: ${reply.text}`);
         assertNoSecretIn(reply.text, [SECRET, master]);
       }),
-      fuzzRuns(400),
+      getFuzzOptions(400),
     );
   });
 });

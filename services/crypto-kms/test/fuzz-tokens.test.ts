@@ -5,22 +5,22 @@ import {
   BRIDGE_AUDIENCE,
   type ColonnadeError,
   deriveGrantKey,
-  GRANT_ACTS,
+  GRANT_ACTIONS,
   GRANT_AUDIENCE,
   IDENTITY_ISSUER,
   MASTER_TOKEN_TYP,
   type Workload,
 } from '@colonnade/contracts';
-import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
-import { anyJson, assertMutantsRefused, fuzzRuns } from '../../../test/support/fuzz.ts';
+import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
+import { arbitraryJson, assertMutantsRefused, getFuzzOptions } from '../../../test/support/fuzz.ts';
 import { fc } from '../../../test/support/property.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { openReaders } from '../src/api-tokens.ts';
+import { openTokenRegistry } from '../src/api-tokens.ts';
 import { createGrants, type Grants } from '../src/grants.ts';
 import { createMasterTokens, type IdentityKeys, loadIdentityKeys } from '../src/master-tokens.ts';
 import { openRevocations, openUsedGrants, type Revocations } from '../src/spent-tokens.ts';
 import { createSigningKeys } from '../src/workloads/signing-keys.ts';
-import { createWorkloadTokens, openEnrolments } from '../src/workloads/tokens.ts';
+import { createWorkloadTokens, openPendingEnrollments } from '../src/workloads/tokens.ts';
 import { makeApiToken } from './support.ts';
 
 const nowS = () => 1_800_000_000;
@@ -29,8 +29,8 @@ let identity: IdentityKeys;
 let revocations: Revocations;
 before(async () => {
   dir = await tempDir('fuzz');
-  identity = await loadIdentityKeys(folderState(dir.path));
-  revocations = await openRevocations(folderState(dir.path), nowS);
+  identity = await loadIdentityKeys(createFolderState(dir.path));
+  revocations = await openRevocations(createFolderState(dir.path), nowS);
 });
 after(() => dir[Symbol.asyncDispose]());
 
@@ -52,7 +52,7 @@ function changedClaims(claims: Readonly<Record<string, unknown>>) {
       { value },
     ]),
   );
-  return fc.tuple(name, fc.oneof(anyJson(), near), fc.boolean()).map(([field, value, isTwice]) => {
+  return fc.tuple(name, fc.oneof(arbitraryJson(), near), fc.boolean()).map(([field, value, isTwice]) => {
     const member = `${JSON.stringify(field)}:${JSON.stringify(value)}`;
     const { [field]: _, ...rest } = claims;
     const text = `${JSON.stringify(isTwice ? claims : rest).slice(0, -1)},${member}}`;
@@ -95,7 +95,7 @@ describe('master tokens', () => {
         );
         assert.equal(outcome.jti, says.jti);
       }),
-      fuzzRuns(1500),
+      getFuzzOptions(1500),
     );
   });
 });
@@ -106,7 +106,7 @@ describe('grants for every action', () => {
   const key = deriveGrantKey(api.token);
   let grants: Grants;
   before(async () => {
-    const tokenRegistry = await openReaders(folderState(dir.path));
+    const tokenRegistry = await openTokenRegistry(createFolderState(dir.path));
     await tokenRegistry.put({
       token_id: api.id,
       sub: 'alice',
@@ -125,15 +125,15 @@ describe('grants for every action', () => {
     signByHand({ alg: 'HS256', kid: api.id }, payload, (data) =>
       createHmac('sha256', key).update(data).digest(),
     );
-  const use = async (grant: string, act: (typeof GRANT_ACTS)[number]) => {
+  const use = async (grant: string, act: (typeof GRANT_ACTIONS)[number]) => {
     const { refusal } = await grants.use(grant, act, RESOURCE, []);
     if (refusal !== undefined) throw refusal;
   };
 
-  for (const act of GRANT_ACTS)
+  for (const act of GRANT_ACTIONS)
     test(`mutated grants for ${act} are refused, and neither they nor other actions use up the original`, async () => {
       const validGrant = sign(JSON.stringify(buildClaims(act)));
-      const others = GRANT_ACTS.filter((otherAct) => otherAct !== act);
+      const others = GRANT_ACTIONS.filter((otherAct) => otherAct !== act);
       const genuine = [
         validGrant,
         ...others.slice(0, 2).map((otherAct) => sign(JSON.stringify(buildClaims(otherAct)))),
@@ -156,7 +156,7 @@ describe('grants for every action', () => {
           return assert.equal(refusal.code, 'unauthorized', `${text}: ${refusal.message}`);
         assert.deepEqual([says.act, says.sub, says.aud, says.res], [act, sub, aud, RESOURCE]);
       }),
-      fuzzRuns(1500),
+      getFuzzOptions(1500),
     );
   });
 });
@@ -165,7 +165,7 @@ describe('workload identities', () => {
   test('refuses mutated tokens of every kind and both algorithms', async () => {
     const root = toRootKey(createSecretKey(randomBytes(32)));
     const keyring = await openKeyring({
-      state: folderState(dir.path),
+      state: createFolderState(dir.path),
       name: 'identity',
       root,
       prepublishMs: 0,
@@ -195,7 +195,7 @@ describe('workload identities', () => {
 
 describe('one-time tokens', () => {
   test('refuses mutated tokens without using up the original, which works once', async () => {
-    const enrollments = await openEnrolments(folderState(dir.path), Date.now);
+    const enrollments = await openPendingEnrollments(createFolderState(dir.path), Date.now);
     const workloads: Workload[] = [
       { kind: 'master', master: 'm1' },
       { kind: 'service', service: 'shop' },

@@ -8,11 +8,11 @@ import {
   ENDPOINTS,
   type GrantedEndpoint,
   kmsCreateAuthority,
+  kmsCreateEnrollment,
   kmsDeleteReader,
   kmsDestroyKey,
   kmsIssueMaster,
   kmsIssueTask,
-  kmsMakeEnrolment,
   kmsOpenForApi,
   kmsPermitDelivery,
   kmsPutReader,
@@ -26,7 +26,7 @@ import {
   kmsVerifyForApi,
   rootTarget,
 } from '@colonnade/contracts';
-import { call, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
 const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
@@ -98,7 +98,7 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
   ],
   [kmsIssueTask, { task: 't1', template: 'deploy' }, [{ task: 't2' }, { template: 'other' }]],
   [
-    kmsMakeEnrolment,
+    kmsCreateEnrollment,
     { workload, sid: randomUUID(), lifetime_s: 60 },
     [{ workload: { ...workload, master: 'm2' } }, { sid: randomUUID() }, { lifetime_s: 61 }],
   ],
@@ -130,10 +130,16 @@ describe('a grant', () => {
     test(`for ${endpoint.subject} is valid only for that exact request`, async () => {
       const { grant } = (await kms.granted(endpoint, message)) as { grant: string };
       for (const change of changes)
-        await rejects(thief.request(endpoint, { ...message, ...change, grant }, call()), 'unauthorized');
+        await assertRejectsWithCode(
+          thief.request(endpoint, { ...message, ...change, grant }, call()),
+          'unauthorized',
+        );
       for (const [otherEndpoint, otherMessage] of REQUESTS)
         if (otherEndpoint !== endpoint)
-          await rejects(thief.request(otherEndpoint, { ...otherMessage, grant }, call()), 'unauthorized');
+          await assertRejectsWithCode(
+            thief.request(otherEndpoint, { ...otherMessage, grant }, call()),
+            'unauthorized',
+          );
     });
 
   test('changes nothing when it is refused', async () => {

@@ -19,7 +19,14 @@ import {
   rootTarget,
 } from '@colonnade/contracts';
 import { createLocalJWKSet, decodeJwt, jwtVerify } from 'jose';
-import { call, makeApiToken, type PreparedKms, prepareKms, rejects, withGrant } from './support.ts';
+import {
+  assertRejectsWithCode,
+  call,
+  makeApiToken,
+  type PreparedKms,
+  prepareKms,
+  withGrant,
+} from './support.ts';
 
 let kms: PreparedKms;
 let url: string;
@@ -109,15 +116,15 @@ describe('master tokens', () => {
       api.request(kmsIssueMaster, { grant, ...issueMessage }, call());
     const jti = randomUUID();
     const revokeRequest = await kms.granted(kmsRevokeIdentity, { jti });
-    await rejects(
+    await assertRejectsWithCode(
       request(await kms.granted(kmsIssueMaster, { ...issueMessage, master: 'm2' })),
       'unauthorized',
     );
-    await rejects(request(revokeRequest), 'unauthorized');
-    await rejects(request({ grant: 'not a grant' }), 'unauthorized');
+    await assertRejectsWithCode(request(revokeRequest), 'unauthorized');
+    await assertRejectsWithCode(request({ grant: 'not a grant' }), 'unauthorized');
     const reader = await putReader(['reveal'], 'alice');
-    await rejects(request(await withGrant(reader, kmsIssueMaster, issueMessage)), 'forbidden');
-    await rejects(
+    await assertRejectsWithCode(request(await withGrant(reader, kmsIssueMaster, issueMessage)), 'forbidden');
+    await assertRejectsWithCode(
       api.request(kmsRevokeIdentity, { ...revokeRequest, jti: randomUUID() }, call()),
       'unauthorized',
     );
@@ -159,16 +166,19 @@ describe('readers', () => {
       api.request(kmsDeleteReader, await kms.granted(kmsDeleteReader, { token_id: bob.id }), call());
     assert.equal((await remove()).deleted, true);
     assert.equal((await remove()).deleted, false);
-    for (let i = 0; i < 4; i += 1) await rejects(use(), 'unauthorized');
+    for (let i = 0; i < 4; i += 1) await assertRejectsWithCode(use(), 'unauthorized');
   });
 
   test('cannot be registered by a non-admin or taken over with another key', async () => {
     const carol = await putReader(['reveal'], 'carol');
     await api.request(kmsPutReader, await kms.granted(kmsPutReader, carol.message), call());
     const stolen = { ...carol.message, grant_key_hex: randomBytes(32).toString('hex') };
-    await rejects(api.request(kmsPutReader, await kms.granted(kmsPutReader, stolen), call()), 'conflict');
+    await assertRejectsWithCode(
+      api.request(kmsPutReader, await kms.granted(kmsPutReader, stolen), call()),
+      'conflict',
+    );
     const escalated = { ...carol.message, rights: ['admin' as const] };
-    await rejects(
+    await assertRejectsWithCode(
       api.request(kmsPutReader, await withGrant(carol, kmsPutReader, escalated), call()),
       'forbidden',
     );
@@ -194,13 +204,13 @@ test('a deleted bootstrap token stays deleted after a restart, but a new one is 
     const holder = { token: second.token, sub: BOOTSTRAP_SUB };
     return api.request(kmsIssueMaster, await withGrant(holder, kmsIssueMaster, request), call());
   };
-  await rejects(use(), 'unauthorized');
+  await assertRejectsWithCode(use(), 'unauthorized');
   await (await start())[Symbol.asyncDispose]();
   await use();
   const request = await kms.granted(kmsDeleteReader, { token_id: second.id });
   assert.equal((await api.request(kmsDeleteReader, request, call())).deleted, true);
   await (await start())[Symbol.asyncDispose]();
-  await rejects(use(), 'unauthorized');
+  await assertRejectsWithCode(use(), 'unauthorized');
 });
 
 test('the bootstrap token is restored when no other admin is left', async () => {
@@ -216,7 +226,7 @@ test('the bootstrap token is restored when no other admin is left', async () => 
     const request = { master: 'm1', lifetime_s: 60 };
     return isolatedApi.request(kmsIssueMaster, await isolatedKms.granted(kmsIssueMaster, request), call());
   };
-  await rejects(use(), 'unauthorized');
+  await assertRejectsWithCode(use(), 'unauthorized');
   await first[Symbol.asyncDispose]();
   await isolatedKms.start();
   await use();

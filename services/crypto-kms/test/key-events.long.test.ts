@@ -8,12 +8,12 @@ import {
   type CloudEvent,
   decode,
   EVENTS_STREAM,
+  getExpectedEventSubject,
   kmsDestroyKey,
   kmsListKeys,
   kmsRotateKey,
   kmsSetMinVersion,
   kmsUndestroyKey,
-  subjectOfEvent,
   zCloudEvent,
 } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -89,7 +89,7 @@ test("two replicas publish each event in a version's lifecycle exactly once", as
     ...['rotated 3', 'retired 2', 'activated 3'],
   ]);
   for (const { subject, event } of await readStoredEvents()) {
-    assert.equal(subject, subjectOfEvent(event));
+    assert.equal(subject, getExpectedEventSubject(event));
     assert.deepEqual([event.subject, event.clock], ['/keys/pillars', '0']);
   }
   const activated = (await readStoredEvents()).find(({ event }) => summarize(event) === 'activated 2')?.event;

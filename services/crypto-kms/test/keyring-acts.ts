@@ -3,7 +3,7 @@ import { type Keyring, type KeyringOptions, openKeyring } from '@colonnade/keyri
 export const UNDO_MS = 60_000;
 
 /** The actions that the KMS's routes and jobs perform on a key. Each one writes to disk. */
-export const ACTS = {
+export const KEYRING_ACTIONS = {
   rotate: async (ring) => void (await ring.rotate()),
   claim: (ring) => ring.prepare(1),
   'min-version': (ring) => ring.setMinVersion(2),
@@ -13,14 +13,14 @@ export const ACTS = {
   erase: async (ring) => void (await ring.eraseDue()),
 } as const satisfies Record<string, (ring: Keyring) => Promise<void>>;
 
-export type ActName = keyof typeof ACTS;
+export type KeyringActionName = keyof typeof KEYRING_ACTIONS;
 
 /** Actions that happen while a keyring is opened: creating the first version, and changing the root key. */
-export const OPENINGS = ['first', 'root-key'] as const;
+export const STARTUP_ACTIONS = ['first', 'root-key'] as const;
 
 /** Performs one action, calling `begin` once its setup is complete. */
-export async function act(
-  name: ActName | (typeof OPENINGS)[number],
+export async function runKeyringAction(
+  name: KeyringActionName | (typeof STARTUP_ACTIONS)[number],
   options: KeyringOptions,
   begin = () => {},
 ): Promise<Keyring> {
@@ -30,6 +30,6 @@ export async function act(
   }
   const ring = await openKeyring(options);
   begin();
-  await ACTS[name](ring);
+  await KEYRING_ACTIONS[name](ring);
   return ring;
 }

@@ -4,13 +4,26 @@ import { cp } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { ColonnadeError, encodeTree, zEnc } from '@colonnade/contracts';
-import { folderState, type Keyring, openKeyring, openValue, sealValue, toRootKey } from '@colonnade/keyring';
+import {
+  createFolderState,
+  type Keyring,
+  openKeyring,
+  openValue,
+  sealValue,
+  toRootKey,
+} from '@colonnade/keyring';
 import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { Value } from '@colonnade/value';
 import { bundleFixture } from '../../../test/support/bundle-fixture.ts';
-import { type DeathOrder, killAtEachStep, runKillable } from '../../../test/support/die-at.ts';
+import { type KillPoint, killAtEachStep, runKillable } from '../../../test/support/die-at.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
-import { ACTS, type ActName, act, type OPENINGS, UNDO_MS } from './keyring-acts.ts';
+import {
+  KEYRING_ACTIONS,
+  type KeyringActionName,
+  runKeyringAction,
+  type STARTUP_ACTIONS,
+  UNDO_MS,
+} from './keyring-acts.ts';
 
 const program = await bundleFixture(path.join(import.meta.dirname, 'fixtures', 'keyring-act.ts'));
 const [ROOT, NEXT_ROOT] = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];
@@ -20,11 +33,11 @@ const START_MS = 1_700_000_000_000;
 /** If an action makes fewer changes than this, the test isn't observing all of its steps. */
 const MIN_CHANGES = 3;
 
-type Name = ActName | (typeof OPENINGS)[number];
+type Name = KeyringActionName | (typeof STARTUP_ACTIONS)[number];
 type Case = {
   name: Name;
   /** The actions to perform first, in order. */
-  given: readonly ActName[];
+  given: readonly KeyringActionName[];
   /** The time between the last of those actions and this one. */
   laterMs?: number;
   /** The expected versions, their states and the minimum version after the action. */
@@ -67,7 +80,7 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
     const sealed: { kid: string; value: Value }[] = [];
     if (name === 'first') return { stateDir, nowMs: clock.ms, sealed };
     const options = {
-      state: folderState(stateDir),
+      state: createFolderState(stateDir),
       name: 'pillars',
       root: rootKey(ROOT),
       prepublishMs: 1000,
@@ -82,14 +95,14 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
     await ring.rotate();
     clock.ms += 1000;
     seal();
-    for (const action of given) await ACTS[action](ring);
+    for (const action of given) await KEYRING_ACTIONS[action](ring);
     clock.ms += laterMs;
     return { stateDir, nowMs: clock.ms, sealed };
   }
 
   type World = Awaited<ReturnType<typeof prepare>> & { root: string; oldRoot: string };
   const buildOptions = (world: World, stateDir: string) => ({
-    state: folderState(stateDir),
+    state: createFolderState(stateDir),
     name: 'pillars',
     prepublishMs: 1000,
     nowMs: () => world.nowMs,
@@ -126,7 +139,7 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
     testCase: Case,
     world: World,
     step: number,
-    when: DeathOrder['when'],
+    when: KillPoint['when'],
   ): Promise<boolean> {
     runs += 1;
     const label = `${testCase.name}, killed ${when} change ${step}`;
@@ -149,7 +162,7 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
     // A copy taken at that moment must work as a backup.
     await checkReplicas([await openKeyring(buildOptions(world, copy))], world, `${label}, the backup`);
 
-    await act(testCase.name, buildOptions(world, stateDir)).catch((error: ColonnadeError) => {
+    await runKeyringAction(testCase.name, buildOptions(world, stateDir)).catch((error: ColonnadeError) => {
       // The action had already completed, so repeating it is a conflict.
       assert.ok(error instanceof ColonnadeError && error.code === 'conflict', `${label}: ${String(error)}`);
     });

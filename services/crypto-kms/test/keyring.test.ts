@@ -18,7 +18,7 @@ import {
 } from '@colonnade/contracts';
 import { decodeProtectedHeader } from 'jose';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { call, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;
 let api: Bus;
@@ -71,7 +71,7 @@ function freezeClock(t: TestContext): () => void {
 test('reports that there is no keyring without a root key', async () => {
   await using _service = await kms.start();
   assert.deepEqual((await api.request(kmsListKeys, {}, call())).keys, []);
-  await rejects(rotate(), 'conflict');
+  await assertRejectsWithCode(rotate(), 'conflict');
 });
 
 test('adopts the configured KEK as version 1, and both replicas decrypt its values after a rotation', async (t) => {
@@ -85,7 +85,7 @@ test('adopts the configured KEK as version 1, and both replicas decrypt its valu
   assert.equal((await seal()).$enc.kid, 'core-kek-v1');
   const rotated = await rotate();
   assert.equal(rotated.version.state, 'prepublished');
-  await rejects(rotate(), 'conflict');
+  await assertRejectsWithCode(rotate(), 'conflict');
   releaseClock();
   // The replicas take turns answering, so a value that one encrypts with the new key is decrypted by the other.
   const sealed = await waitFor('the new key to seal', async () => {
@@ -113,10 +113,16 @@ test('the KEK can be unset once it is in the keyring, but a different root key i
 test('only an admin can rotate a key, and only one that exists', async () => {
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   const count = (await listVersions()).length;
-  await rejects(api.request(kmsRotateKey, { grant: 'x', name: 'pillars' }, call()), 'unauthorized');
-  await rejects(rotate('other'), 'not_found');
+  await assertRejectsWithCode(
+    api.request(kmsRotateKey, { grant: 'x', name: 'pillars' }, call()),
+    'unauthorized',
+  );
+  await assertRejectsWithCode(rotate('other'), 'not_found');
   const otherKeyRequest = await kms.granted(kmsRotateKey, { name: 'other' });
-  await rejects(api.request(kmsRotateKey, { ...otherKeyRequest, name: 'pillars' }, call()), 'unauthorized');
+  await assertRejectsWithCode(
+    api.request(kmsRotateKey, { ...otherKeyRequest, name: 'pillars' }, call()),
+    'unauthorized',
+  );
   assert.equal((await listVersions()).length, count);
 });
 
@@ -180,7 +186,7 @@ test('the identity key is listed, can be rotated manually, and is published befo
   const [count, first] = [await countPublished(), await getSignerKid('t1')];
   assert.equal((await rotate('identity')).version.state, 'prepublished');
   assert.deepEqual([await countPublished(), await getSignerKid('t2')], [count + 2, first]);
-  await rejects(rotate('identity'), 'conflict');
+  await assertRejectsWithCode(rotate('identity'), 'conflict');
   releaseClock();
   await waitFor('the next key to sign', async () => (await getSignerKid('t3')) !== first);
   assert.deepEqual(

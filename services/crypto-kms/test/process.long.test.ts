@@ -5,7 +5,7 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { kmsSeal } from '@colonnade/contracts';
-import { programOf } from '../../../test/support/bundles.ts';
+import { getProgramPath } from '../../../test/support/bundles.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { call, KEK_B64, type PreparedKms, prepareKms } from './support.ts';
 
@@ -17,7 +17,7 @@ after(() => kms[Symbol.asyncDispose]());
 
 /** Starts the service as a separate process that doesn't inherit this one's environment. */
 function startProcess(overrides: Record<string, string> = {}) {
-  const child: ChildProcess = spawn(process.execPath, [programOf('crypto-kms')], {
+  const child: ChildProcess = spawn(process.execPath, [getProgramPath('crypto-kms')], {
     env: { ...kms.env, ...overrides },
     stdio: ['ignore', 'pipe', 'pipe'],
   });

@@ -4,10 +4,10 @@ import type { Bus } from '@colonnade/bus';
 import {
   BOOTSTRAP_SUB,
   collectionTarget,
+  computeGrantResource,
   deriveGrantKey,
   encodeText,
   encodeTree,
-  grantResource,
   kmsCheck,
   kmsOpenForApi,
   kmsPutReader,
@@ -23,11 +23,11 @@ import {
 } from '@colonnade/contracts';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import {
+  assertRejectsWithCode,
   call,
   makeApiToken,
   type PreparedKms,
   prepareKms,
-  rejects,
   signGrant,
   withGrant,
 } from './support.ts';
@@ -90,7 +90,7 @@ test('re-encrypts a value with a new DEK so that it decrypts only in its new con
   assert.ok(item?.ok, JSON.stringify(item));
   const moved = encodeTree(zEnc, item.result);
   assert.ok(valuesEqual(await reveal(base, moved), SECRET));
-  await rejects(reveal(minionContext, moved), 'decrypt_failed');
+  await assertRejectsWithCode(reveal(minionContext, moved), 'decrypt_failed');
   const { $enc: before } = enc as { $enc: Record<string, unknown> };
   const { $enc: after } = moved as { $enc: Record<string, unknown> };
   for (const field of ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'])
@@ -105,7 +105,10 @@ test('re-encrypts a value with a new DEK so that it decrypts only in its new con
 test('a stolen pillar-api credential moves nothing without a grant for that exact request', async () => {
   const enc = await seal(minionContext, SECRET);
   const move = { from: minionContext, to: base, enc };
-  await rejects(api.request(kmsReseal, { grant: 'x.y.z', items: [move] }, call()), 'unauthorized');
+  await assertRejectsWithCode(
+    api.request(kmsReseal, { grant: 'x.y.z', items: [move] }, call()),
+    'unauthorized',
+  );
   const others = {
     'another place to go': [{ ...move, to: shared }],
     'the way back': [{ ...move, from: base, to: minionContext }],
@@ -114,12 +117,15 @@ test('a stolen pillar-api credential moves nothing without a grant for that exac
   };
   for (const [label, grantFor] of Object.entries(others))
     await assert.rejects(reseal([move], { grantFor }), { code: 'unauthorized' }, label);
-  const res = grantResource(kmsReseal, { items: [move] });
+  const res = computeGrantResource(kmsReseal, { items: [move] });
   const revealGrant = await signGrant(kms.admin.token, { sub: BOOTSTRAP_SUB, act: 'reveal', res });
-  await rejects(api.request(kmsReseal, { grant: revealGrant, items: [move] }, call()), 'unauthorized');
+  await assertRejectsWithCode(
+    api.request(kmsReseal, { grant: revealGrant, items: [move] }, call()),
+    'unauthorized',
+  );
   const request = await kms.granted(kmsReseal, { items: [move] });
   await api.request(kmsReseal, request, call());
-  await rejects(api.request(kmsReseal, request, call()), 'unauthorized');
+  await assertRejectsWithCode(api.request(kmsReseal, request, call()), 'unauthorized');
   assert.ok((await listRecords('reseal', true)).length >= 7);
 });
 
@@ -129,7 +135,7 @@ test('a user who may not read secrets cannot move them, even as an admin', async
   const reader = { token_id: id, sub: 'ann', rights: ['admin' as const], grant_key_hex, expires_at_ms: null };
   await api.request(kmsPutReader, await kms.granted(kmsPutReader, reader), call());
   const move = { from: minionContext, to: base, enc: await seal(minionContext, SECRET) };
-  await rejects(reseal([move], { token, sub: 'ann' }), 'forbidden');
+  await assertRejectsWithCode(reseal([move], { token, sub: 'ann' }), 'forbidden');
 });
 
 test('each bad item in a batch gets its own error, and an oversized batch is refused entirely', async () => {
@@ -149,7 +155,7 @@ test('each bad item in a batch gets its own error, and an oversized batch is ref
   );
   const large = await seal(minionContext, 'x'.repeat(250 * 1024));
   const items = Array.from({ length: 10 }, () => ({ from: minionContext, to: base, enc: large }));
-  await rejects(reseal(items), 'too_large');
+  await assertRejectsWithCode(reseal(items), 'too_large');
 });
 
 test('a check reports whether each stored value decrypts in its context, without revealing it', async () => {

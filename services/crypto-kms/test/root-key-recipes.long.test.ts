@@ -10,14 +10,14 @@ import { startHealthApi } from '../../../test/support/health.ts';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import {
   changeSecureBootState,
-  exportsOf,
+  createRecoveryKey,
+  createSoftHsm,
   flushTpm,
-  makeRecoveryKey,
-  makeSoftHsm,
-  RECIPES,
-  shIn,
+  formatShellExports,
+  formatTpmVariable,
+  ROOT_KEY_RECIPES_DIR,
+  runShellIn,
   startSwtpm,
-  tpmVariable,
 } from '../../../test/support/protectors.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -30,7 +30,7 @@ const skipWithoutTpm =
 
 describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
   let kms: PreparedKms;
-  const sh = (script: string) => shIn(kms.dir, script);
+  const sh = (script: string) => runShellIn(kms.dir, script);
 
   async function start(command: string): Promise<void> {
     await using _started = await kms.start({ KMS_ROOT_KEY_COMMAND: `cd ${kms.dir}; ${command}` });
@@ -43,7 +43,7 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
   beforeEach(async () => {
     kms = await prepareKms();
     await (await kms.start({ KMS_ROOT_KEY_B64: KEY }))[Symbol.asyncDispose]();
-    await sh(`echo ${KEY} | age -r ${await makeRecoveryKey(path.join(kms.dir, 'recovery'))} >root-key.age`);
+    await sh(`echo ${KEY} | age -r ${await createRecoveryKey(path.join(kms.dir, 'recovery'))} >root-key.age`);
   });
   afterEach(() => kms[Symbol.asyncDispose]());
 
@@ -58,16 +58,16 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
     skip: skipWithoutTpm,
   }, async () => {
     const buildTpmExports = (tpm: string) =>
-      `export SYSTEMD_CREDENTIAL_SECRET=${kms.dir}/host-secret ${tpmVariable(path.join(kms.dir, tpm))};`;
+      `export SYSTEMD_CREDENTIAL_SECRET=${kms.dir}/host-secret ${formatTpmVariable(path.join(kms.dir, tpm))};`;
     const decrypt = 'systemd-creds decrypt credential -';
     await using _tpm = await startSwtpm(path.join(kms.dir, 'tpm'));
-    await sh(`${buildTpmExports('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh credential`);
+    await sh(`${buildTpmExports('tpm')} printf %s ${KEY} | sh '${ROOT_KEY_RECIPES_DIR}'/tpm.sh credential`);
     await assert.rejects(
-      sh(`${buildTpmExports('none')} echo other | sh '${RECIPES}'/tpm.sh credential`),
+      sh(`${buildTpmExports('none')} echo other | sh '${ROOT_KEY_RECIPES_DIR}'/tpm.sh credential`),
       /TPM2/u,
     );
     await flushTpm(path.join(kms.dir, 'tpm'));
-    await sh(`${buildTpmExports('tpm')} printf %s ${KEY} | sh '${RECIPES}'/tpm.sh bound 7`);
+    await sh(`${buildTpmExports('tpm')} printf %s ${KEY} | sh '${ROOT_KEY_RECIPES_DIR}'/tpm.sh bound 7`);
     await flushTpm(path.join(kms.dir, 'tpm'));
     await changeSecureBootState(path.join(kms.dir, 'tpm'));
     await start(`${buildTpmExports('tpm')} ${decrypt}`);
@@ -80,9 +80,9 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
   test('crypto-kms starts from an HSM, tries a wrong PIN only once, and starts from age once the HSM is lost', {
     skip: skipWithoutPrograms('softhsm2-util', 'pkcs11-tool'),
   }, async () => {
-    const env = exportsOf({ ...(await makeSoftHsm(kms.dir)), KMS_STATE_DIR: kms.stateDir });
-    const unwrap = `${env} sh '${RECIPES}'/pkcs11.sh unwrap colonnade 01 <wrapped`;
-    await sh(`${env} printf %s ${KEY} | sh '${RECIPES}'/pkcs11.sh wrap public.pem >wrapped`);
+    const env = formatShellExports({ ...(await createSoftHsm(kms.dir)), KMS_STATE_DIR: kms.stateDir });
+    const unwrap = `${env} sh '${ROOT_KEY_RECIPES_DIR}'/pkcs11.sh unwrap colonnade 01 <wrapped`;
+    await sh(`${env} printf %s ${KEY} | sh '${ROOT_KEY_RECIPES_DIR}'/pkcs11.sh wrap public.pem >wrapped`);
     await sh('mv pin right; echo 000000 >pin');
     await assert.rejects(start(unwrap), /CKR_PIN_INCORRECT.*delete .*\.pkcs11-pin-refused/u);
     await sh('mv right pin');
@@ -94,8 +94,8 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
 chmod +x bin/pkcs11-tool`);
     await start(`PATH=$PWD/bin:$PATH; ${unwrap}`);
     // A key that was wrapped as raw bytes can contain a zero byte or end with a line break.
-    const binary = `${env} printf 'a\\000b\\n' | sh '${RECIPES}'/pkcs11.sh wrap public.pem |
-sh '${RECIPES}'/pkcs11.sh unwrap colonnade 01 | base64`;
+    const binary = `${env} printf 'a\\000b\\n' | sh '${ROOT_KEY_RECIPES_DIR}'/pkcs11.sh wrap public.pem |
+sh '${ROOT_KEY_RECIPES_DIR}'/pkcs11.sh unwrap colonnade 01 | base64`;
     assert.equal(await sh(binary), btoa('a\0b\n'));
     const check = `export RETRY_EXIT_CODE=75; ${unwrap}`;
     await sh(`printf '#!/bin/sh\\necho C_Login failed: rv = CKR_GENERAL_ERROR\\nexit 1\\n' >bin/pkcs11-tool`);
@@ -114,10 +114,10 @@ sh '${RECIPES}'/pkcs11.sh unwrap colonnade 01 | base64`;
 
   /** Runs the manual's commands against an OpenBao without transit, and then revokes the hosts' token. */
   async function followOpenBaoRecipe({ binary, url, token }: OpenBao): Promise<void> {
-    const page = await readFile(path.join(RECIPES, '../../docs/security/root-key.md'), 'utf8');
+    const page = await readFile(path.join(ROOT_KEY_RECIPES_DIR, '../../docs/security/root-key.md'), 'utf8');
     const [, recipe, wrap, unwrap] =
       /### OpenBao.*?```text\n(.*?)```.*? wrap: (.*?)\n +unwrap: (.*?)\n/su.exec(page) ?? [];
-    const shell = `${exportsOf({ HOME: kms.dir, BAO_ADDR: url, RECIPES })} umask 022
+    const shell = `${formatShellExports({ HOME: kms.dir, BAO_ADDR: url, RECIPES: ROOT_KEY_RECIPES_DIR })} umask 022
 unset BAO_TOKEN VAULT_TOKEN; bao() { '${binary}' "$@"; }; node() { '${process.execPath}' "$@"; }`;
     const hostToken = 'files/crypto-kms/bao-token';
     await sh(`${shell}; bao login ${token}; bao secrets disable transit
@@ -154,7 +154,7 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
     await writeFile(path.join(kms.dir, 'jwt'), await jwt.sign(privateKey));
     await writeFile(path.join(kms.dir, 'token'), `${bao.token}\n`);
     const transit = (env: string, verb: string) =>
-      `BAO_ADDR=${bao.url} ${env} '${process.execPath}' '${RECIPES}'/transit.mjs ${verb} transit/pillars`;
+      `BAO_ADDR=${bao.url} ${env} '${process.execPath}' '${ROOT_KEY_RECIPES_DIR}'/transit.mjs ${verb} transit/pillars`;
     const [asOperator, asPod] = [
       'BAO_TOKEN_FILE=token',
       'BAO_ROLE=colonnade BAO_AUTH_PATH=pods BAO_JWT_FILE=jwt',
@@ -205,7 +205,7 @@ ${recipe}printf %s ${KEY} | ${wrap} >by-manual`);
       await writeFile(path.join(kms.dir, 'wrapped'), String(await bao.seal([btoa(KEY)])));
       const periodic = await issueToken({ period: '1h' });
       await using _running = await startChecking(
-        `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token '${process.execPath}' '${RECIPES}'/transit.mjs unwrap transit/pillars <wrapped`,
+        `BAO_ADDR=${bao.url} BAO_TOKEN_FILE=token '${process.execPath}' '${ROOT_KEY_RECIPES_DIR}'/transit.mjs unwrap transit/pillars <wrapped`,
       );
       const initialExpiry = await fetchExpiry(periodic);
       await waitFor('a renewal', async () => (await fetchExpiry(periodic)) > initialExpiry, LONG_WAIT);

@@ -22,7 +22,7 @@ import {
 } from '@colonnade/contracts';
 import { sealValue } from '@colonnade/keyring';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
-import { call, KEK_B64, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { assertRejectsWithCode, call, KEK_B64, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;
 let api: Bus;
@@ -140,9 +140,15 @@ test('audits a refused scope before replying, including what was attempted', asy
 test("trusts the master's token rather than what the request claims", async () => {
   const enc = await seal(minionContext, SECRET);
   const before = (await listRecords('open', true)).length;
-  await rejects(open([{ context: minionContext, enc }], { token: 'x.y.z' }), 'unauthorized');
-  await rejects(open([{ context: minionContext, enc }], { token: await issueToken('m2') }), 'unauthorized');
-  await rejects(open([{ context: minionContext, enc }], { token: `${token}${token}` }), 'unauthorized');
+  await assertRejectsWithCode(open([{ context: minionContext, enc }], { token: 'x.y.z' }), 'unauthorized');
+  await assertRejectsWithCode(
+    open([{ context: minionContext, enc }], { token: await issueToken('m2') }),
+    'unauthorized',
+  );
+  await assertRejectsWithCode(
+    open([{ context: minionContext, enc }], { token: `${token}${token}` }),
+    'unauthorized',
+  );
   const refusals = (await listRecords('open', true)).slice(before);
   assert.deepEqual(
     refusals.map((record) => [record.user.username, record.responseStatus?.code]),
@@ -194,9 +200,9 @@ describe('encryption rejects bad items individually', () => {
 test('refuses an entire batch that exceeds the limits', async () => {
   const value = 'x'.repeat(250 * 1024);
   const items = Array.from({ length: 10 }, () => ({ context: base, value }));
-  await rejects(api.request(kmsSeal, { items }, call()), 'too_large');
+  await assertRejectsWithCode(api.request(kmsSeal, { items }, call()), 'too_large');
   const enc = await seal(base, value);
-  await rejects(open(Array.from({ length: 10 }, () => ({ context: base, enc }))), 'too_large');
+  await assertRejectsWithCode(open(Array.from({ length: 10 }, () => ({ context: base, enc }))), 'too_large');
 });
 
 describe('reveal', () => {
@@ -226,14 +232,14 @@ describe('reveal', () => {
     const request = { context: minionContext, enc };
     const grantedRequest = await kms.granted(kmsOpenForApi, request);
     await api.request(kmsOpenForApi, grantedRequest, call());
-    await rejects(api.request(kmsOpenForApi, grantedRequest, call()), 'unauthorized');
+    await assertRejectsWithCode(api.request(kmsOpenForApi, grantedRequest, call()), 'unauthorized');
     for (const { grant } of [
       await kms.granted(kmsOpenForApi, { ...request, context: base }),
       await kms.granted(kmsOpenForApi, { ...request, enc: await seal(minionContext, SECRET) }),
       await kms.granted(kmsVerifyForApi, request),
       await kms.granted(kmsIssueMaster, { master: 'm1', lifetime_s: 60 }),
     ])
-      await rejects(api.request(kmsOpenForApi, { ...request, grant }, call()), 'unauthorized');
+      await assertRejectsWithCode(api.request(kmsOpenForApi, { ...request, grant }, call()), 'unauthorized');
     assert.ok((await listRecords('reveal', true)).length >= 5);
   });
 
@@ -242,9 +248,9 @@ describe('reveal', () => {
     const verify = async (context: OpenContext, value: Value) =>
       api.request(kmsVerifyForApi, await kms.granted(kmsVerifyForApi, { context, enc: value }), call());
     assert.deepEqual({ ...(await verify(minionContext, enc)) }, {});
-    await rejects(verify(base, enc), 'decrypt_failed');
-    await rejects(verify(minionContext, { $enc: null }), 'value_invalid');
-    await rejects(verify({ ...minionContext, tgt_type: 'root' }, enc), 'bad_request');
+    await assertRejectsWithCode(verify(base, enc), 'decrypt_failed');
+    await assertRejectsWithCode(verify(minionContext, { $enc: null }), 'value_invalid');
+    await assertRejectsWithCode(verify({ ...minionContext, tgt_type: 'root' }, enc), 'bad_request');
     assert.equal((await listRecords('verify')).length, 1);
     assert.equal((await listRecords('verify', true)).length, 3);
   });

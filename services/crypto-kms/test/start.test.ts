@@ -13,7 +13,7 @@ import {
   rootTarget,
 } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { call, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 let kms: PreparedKms;
 before(async () => {
@@ -51,9 +51,9 @@ describe('without a KEK the service runs', () => {
     assert.ok(opened.items[0]?.ok === false);
     assert.equal(opened.items[0].error.code, 'key_not_configured');
     const openRequest = await kms.granted(kmsOpenForApi, { context, enc: {} });
-    await rejects(api.request(kmsOpenForApi, openRequest, call()), 'key_not_configured');
+    await assertRejectsWithCode(api.request(kmsOpenForApi, openRequest, call()), 'key_not_configured');
     const verifyRequest = await kms.granted(kmsVerifyForApi, { context, enc: {} });
-    await rejects(api.request(kmsVerifyForApi, verifyRequest, call()), 'key_not_configured');
+    await assertRejectsWithCode(api.request(kmsVerifyForApi, verifyRequest, call()), 'key_not_configured');
   });
 });
 
@@ -88,9 +88,9 @@ describe('refuses to start', () => {
     });
   }
   test('an nkey the bus does not know', () =>
-    rejects(kms.start({ NATS_NKEY_SEED: createUserNkey().seed }), 'bus_unavailable'));
+    assertRejectsWithCode(kms.start({ NATS_NKEY_SEED: createUserNkey().seed }), 'bus_unavailable'));
   test('a string that is not an nkey', () =>
-    rejects(kms.start({ NATS_NKEY_SEED: 'wrong' }), 'misconfigured'));
+    assertRejectsWithCode(kms.start({ NATS_NKEY_SEED: 'wrong' }), 'misconfigured'));
 });
 
 describe('names a corrupt state file and leaves it untouched', () => {

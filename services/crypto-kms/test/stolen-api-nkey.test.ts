@@ -8,11 +8,11 @@ import {
   deriveGrantKey,
   encode,
   encodeTree,
+  kmsCreateEnrollment,
   kmsDeleteReader,
   kmsDestroyKey,
   kmsIssueMaster,
   kmsIssueTask,
-  kmsMakeEnrolment,
   kmsOpenForApi,
   kmsOpenForWorkload,
   kmsPutReader,
@@ -25,23 +25,23 @@ import {
   kmsUndestroyKey,
   kmsVerifyForApi,
   type ResolvedTarget,
+  type RoleScope,
   rootTarget,
-  type Scope,
-  TASK_BEAT_SUBJECT,
+  TASK_HEARTBEAT_SUBJECT,
   taskStateSubject,
   taskTarget,
   zEnc,
-  zTaskBeat,
   zTaskEntry,
+  zTaskHeartbeat,
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
+  assertRejectsWithCode,
   call,
   makeApiToken,
   type PreparedKms,
   prepareKms,
-  rejects,
   signGrant,
   withGrant,
 } from './support.ts';
@@ -58,9 +58,9 @@ describe('a stolen pillar-api nkey', () => {
     kms = await prepareKms();
     thief = await kms.bus.as('pillar-api');
     // Send heartbeats as pillar-api would, which the attacker can do too.
-    const heartbeat = encode(zTaskBeat, { v: 1, count: 1 });
+    const heartbeat = encode(zTaskHeartbeat, { v: 1, count: 1 });
     heartbeatTimer = setInterval(
-      () => void thief.putEntry(TASK_BEAT_SUBJECT, heartbeat).catch(() => false),
+      () => void thief.putEntry(TASK_HEARTBEAT_SUBJECT, heartbeat).catch(() => false),
       200,
     );
     await kms.start({ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') });
@@ -92,7 +92,7 @@ describe('a stolen pillar-api nkey', () => {
     return items[0]?.ok ? items[0].result : items[0]?.error.code;
   };
   /** Creates a user's API token and has the admin register it. */
-  async function registerToken(sub: string, rights: ('reveal' | 'task')[], reveal_scopes?: Scope[]) {
+  async function registerToken(sub: string, rights: ('reveal' | 'task')[], reveal_scopes?: RoleScope[]) {
     const { token, id: token_id } = makeApiToken();
     const message = {
       token_id,
@@ -127,12 +127,12 @@ describe('a stolen pillar-api nkey', () => {
         () => thief.request(kmsIssueTask, { grant, task: 't1', template: 'deploy' }, call()),
         () =>
           thief.request(
-            kmsMakeEnrolment,
+            kmsCreateEnrollment,
             { grant, workload: { kind: 'master', master: 'm1' }, sid: randomUUID(), lifetime_s: 60 },
             call(),
           ),
       ];
-      for (const attempt of attempts) await rejects(attempt(), 'unauthorized');
+      for (const attempt of attempts) await assertRejectsWithCode(attempt(), 'unauthorized');
     }
   });
 
@@ -140,8 +140,8 @@ describe('a stolen pillar-api nkey', () => {
     await putTaskState('t1', true);
     const sealed = await seal(taskTarget('t1'));
     for (const token of ['x', 'a.b.c']) {
-      await rejects(openWith(token, sealed), 'unauthorized');
-      await rejects(thief.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
+      await assertRejectsWithCode(openWith(token, sealed), 'unauthorized');
+      await assertRejectsWithCode(thief.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
     }
   });
 
@@ -160,15 +160,15 @@ describe('a stolen pillar-api nkey', () => {
     assert.equal(await openWith(next, ownSecret), 'of s');
     await putTaskState('ended', false);
     await waitFor('its end', async () => (await tryOpen(ownSecret)) === 'unauthorized');
-    await rejects(thief.request(kmsRenewWorkload, { token: next }, call()), 'unauthorized');
+    await assertRejectsWithCode(thief.request(kmsRenewWorkload, { token: next }, call()), 'unauthorized');
   });
 
   test("with a scoped secret-reader's token, can decrypt whatever its scopes allow without checking the estate", async () => {
     const scopes = [{ tgt_types: ['root' as const], name_prefixes: ['db-'] }, { collections: ['c1'] }];
     const token = await registerToken('sam', ['reveal'], scopes);
     assert.equal(await revealWith(token, 'sam', await seal(rootTarget, 'db-a')), 'of db-a');
-    await rejects(revealWith(token, 'sam', await seal(rootTarget, 'other')), 'forbidden');
-    await rejects(revealWith(token, 'sam', await seal(taskTarget('t1'), 'db-a')), 'forbidden');
+    await assertRejectsWithCode(revealWith(token, 'sam', await seal(rootTarget, 'other')), 'forbidden');
+    await assertRejectsWithCode(revealWith(token, 'sam', await seal(taskTarget('t1'), 'db-a')), 'forbidden');
     // crypto-kms doesn't know which collections are under c1, so here a collection scope covers all of them.
     for (const id of ['c1', 'c2'])
       assert.equal(await revealWith(token, 'sam', await seal(collectionTarget(id, 'ann'))), 'of s');
@@ -184,16 +184,17 @@ describe('a stolen pillar-api nkey', () => {
     for (const sealed of secrets) assert.equal(await revealWith(token, 'rita', sealed), 'of s');
     const id = token.split('_')[1] ?? '';
     await thief.request(kmsDeleteReader, await kms.granted(kmsDeleteReader, { token_id: id }), call());
-    for (const sealed of secrets) await rejects(revealWith(token, 'rita', sealed), 'unauthorized');
+    for (const sealed of secrets)
+      await assertRejectsWithCode(revealWith(token, 'rita', sealed), 'unauthorized');
     // With an admin's token, the attacker can register a reader that outlives that admin.
     const attackerToken = await registerToken('mallory', ['reveal']);
     for (const sealed of secrets) assert.equal(await revealWith(attackerToken, 'mallory', sealed), 'of s');
   });
 
   test("cannot issue a task identity with an editor's token, or with one that may not reveal tasks", async () => {
-    await rejects(issueWith(await registerToken('eve', ['task']), 'eve', 't1'), 'forbidden');
+    await assertRejectsWithCode(issueWith(await registerToken('eve', ['task']), 'eve', 't1'), 'forbidden');
     const scoped = await registerToken('sue', ['reveal', 'task'], [{ tgt_types: ['root'] }]);
-    await rejects(issueWith(scoped, 'sue', 't1'), 'forbidden');
+    await assertRejectsWithCode(issueWith(scoped, 'sue', 't1'), 'forbidden');
     const tasks = await registerToken('tim', ['reveal', 'task'], [{ tgt_types: ['task'] }]);
     assert.match(await issueWith(tasks, 'tim', 't1'), /^eyJ/u);
   });

@@ -5,9 +5,9 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import {
   BRIDGE_AUDIENCE,
+  computeGrantResource,
   encodeTree,
   GRANT_AUDIENCE,
-  grantResource,
   IDENTITY_ISSUER,
   kmsIssueTask,
   kmsOpenForApi,
@@ -19,7 +19,7 @@ import {
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { type JWK, SignJWT } from 'jose';
-import { call, KEK_B64, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { assertRejectsWithCode, call, KEK_B64, type PreparedKms, prepareKms } from './support.ts';
 
 const ROOT_KEY = randomBytes(32);
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
@@ -76,7 +76,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
     const reader = (await read('readers', file)) as { token_id: string; sub: string; grant_key_hex: string };
     const grant = await new SignJWT({
       act: 'reveal',
-      res: grantResource(kmsOpenForApi, { context, enc }),
+      res: computeGrantResource(kmsOpenForApi, { context, enc }),
     })
       .setProtectedHeader({ alg: 'HS256', kid: reader.token_id })
       .setAudience(GRANT_AUDIENCE)
@@ -121,6 +121,6 @@ describe('a stolen state folder without the root key and the KEK', () => {
     });
     const thief = await isolatedKms.bus.as('pillar-api');
     const request = await kms.granted(kmsOpenForApi, { context, enc });
-    await rejects(thief.request(kmsOpenForApi, request, call()), 'key_not_configured');
+    await assertRejectsWithCode(thief.request(kmsOpenForApi, request, call()), 'key_not_configured');
   });
 });

@@ -19,12 +19,16 @@ import {
 import type { ReplicaOptions } from '@colonnade/keyring';
 import { moveToFolder, moveToStream, openStateDir, openStreamState, toRootKey } from '@colonnade/keyring';
 import { z } from 'zod';
-import { keysOf, openSnapshot, type Snapshot } from '../../../packages/keyring/src/state/snapshot.ts';
-import { snapshotIn } from '../../../packages/keyring/src/state/snapshot-stream.ts';
+import {
+  listSnapshotKeys,
+  openSnapshot,
+  type StateSnapshot,
+} from '../../../packages/keyring/src/state/snapshot.ts';
+import { decodeSnapshot } from '../../../packages/keyring/src/state/snapshot-stream.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { openRevocations } from '../src/spent-tokens.ts';
-import { openEnrolments } from '../src/workloads/tokens.ts';
-import { call, type PreparedKms, prepareKms, rejects } from './support.ts';
+import { openPendingEnrollments } from '../src/workloads/tokens.ts';
+import { assertRejectsWithCode, call, type PreparedKms, prepareKms } from './support.ts';
 
 const rootBytes = randomBytes(32);
 const root = toRootKey(createSecretKey(rootBytes));
@@ -79,7 +83,7 @@ async function seal(): Promise<Enc> {
 async function assertOpensOnce(enc: Enc): Promise<void> {
   const request = await kms.granted(kmsOpenForApi, { context, enc: encodeTree(zEnc, enc) });
   assert.equal((await api.request(kmsOpenForApi, request, call())).value, 'kept');
-  await rejects(api.request(kmsOpenForApi, request, call()), 'unauthorized');
+  await assertRejectsWithCode(api.request(kmsOpenForApi, request, call()), 'unauthorized');
 }
 
 test('keys move from a folder to the stream, rotate on two hosts, and move back', async () => {
@@ -137,10 +141,13 @@ test('a revocation and a one-time token take effect on the other host immediatel
   assert.equal(await revocationsB.isRevoked(id), false);
   await revocationsA.revoke(id, 1);
   assert.equal(await revocationsB.isRevoked(id), true);
-  const [issuer, redeemer] = [await openEnrolments(a, Date.now), await openEnrolments(b, Date.now)];
+  const [issuer, redeemer] = [
+    await openPendingEnrollments(a, Date.now),
+    await openPendingEnrollments(b, Date.now),
+  ];
   const { token } = await issuer.make({ kind: 'master', master: 'm1' }, id, 60);
   assert.equal((await redeemer.use(token)).sid, id);
-  await rejects(issuer.use(token), 'unauthorized');
+  await assertRejectsWithCode(issuer.use(token), 'unauthorized');
 });
 
 test("a rolled-back stream is refused, and can be restored from a host's copy", async () => {
@@ -161,20 +168,20 @@ test("a rolled-back stream is refused, and can be restored from a host's copy", 
 test('the root key can change while a host with the old one keeps running', async () => {
   const [, b] = await openTwoHosts();
   await openStreamState(buildHostOptions('away'));
-  await rejects(openStreamState(buildHostOptions('a', { root: otherRoot })), 'misconfigured');
+  await assertRejectsWithCode(openStreamState(buildHostOptions('a', { root: otherRoot })), 'misconfigured');
   await openStreamState(buildHostOptions('a', { root: otherRoot, oldRoot: root }));
   await b.create('x', zText, 'kept');
   assert.equal(
     await (await openStreamState(buildHostOptions('away', { root: otherRoot }))).read('x', zText),
     'kept',
   );
-  await rejects(openStreamState(buildHostOptions('b')), 'misconfigured');
+  await assertRejectsWithCode(openStreamState(buildHostOptions('b')), 'misconfigured');
 });
 
 /** The old root key can decrypt the key inside any snapshot from before the change. */
-async function stealKey(): Promise<() => Promise<Snapshot>> {
-  const readNewestSnapshot = async () => snapshotIn((await readSnapshots()).at(-1));
-  const stolen = keysOf(openSnapshot(await readNewestSnapshot(), { root }));
+async function stealKey(): Promise<() => Promise<StateSnapshot>> {
+  const readNewestSnapshot = async () => decodeSnapshot((await readSnapshots()).at(-1));
+  const stolen = listSnapshotKeys(openSnapshot(await readNewestSnapshot(), { root }));
   return async () => openSnapshot(await readNewestSnapshot(), { root }, stolen);
 }
 
@@ -197,7 +204,8 @@ test('after the root key changes, the old one cannot decrypt later snapshots', a
 test("replacing the snapshot key manually preserves the state and other hosts' copies", async () => {
   const [a] = await openTwoHosts();
   await a.create('x', zText, 'kept');
-  const readCurrentKey = async () => openSnapshot(snapshotIn((await readSnapshots()).at(-1)), { root }).key;
+  const readCurrentKey = async () =>
+    openSnapshot(decodeSnapshot((await readSnapshots()).at(-1)), { root }).key;
   const before = await readCurrentKey();
   await moveToStream(buildHostOptions('a'), { newKey: true });
   assert.equal(before.equals(await readCurrentKey()), false);
@@ -209,6 +217,6 @@ test('the state can approach its size limit but not exceed it', async () => {
   const noise = (share: number) => randomBytes(Math.floor(share * LIMITS.kmsStateBytes)).toString('base64');
   await a.create('large', zText, noise(0.9));
   for (let i = 0; i < 3; i++) await a.add('n', 1);
-  await rejects(a.create('more', zText, noise(0.2)), 'too_large');
+  await assertRejectsWithCode(a.create('more', zText, noise(0.2)), 'too_large');
   assert.equal((await openStreamState(buildHostOptions('a'))).total('n'), 3);
 });

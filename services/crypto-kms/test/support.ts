@@ -7,14 +7,14 @@ import {
   type AuditEvent,
   BOOTSTRAP_SUB,
   ColonnadeError,
+  computeGrantResource,
   decodeAuditMessage,
   deriveGrantKey,
   GRANT_AUDIENCE,
-  type GrantAct,
+  type GrantAction,
   type GrantedEndpoint,
-  grantResource,
+  type RequestWithoutGrant,
   startCall,
-  type Ungranted,
 } from '@colonnade/contracts';
 import { createLogger } from '@colonnade/service-kit';
 import { SignJWT } from 'jose';
@@ -26,7 +26,7 @@ import { createKms, readKmsConfig } from '../src/index.ts';
 export const KEK_B64 = randomBytes(32).toString('base64');
 export const call = (budgetMs = 5000) => startCall(budgetMs);
 
-export async function rejects(work: Promise<unknown>, code: string): Promise<void> {
+export async function assertRejectsWithCode(work: Promise<unknown>, code: string): Promise<void> {
   await assert.rejects(work, (error: unknown) => {
     assert.ok(error instanceof ColonnadeError, String(error));
     assert.equal(error.code, code, error.message);
@@ -42,7 +42,7 @@ export function makeApiToken(): { token: string; id: string } {
 
 export type GrantClaims = {
   sub: string;
-  act: GrantAct;
+  act: GrantAction;
   res: string;
   jti?: string;
   iat?: number;
@@ -54,9 +54,9 @@ export type GrantClaims = {
 export async function withGrant<Req extends z.ZodType>(
   holder: { token: string; sub: string },
   endpoint: GrantedEndpoint<Req>,
-  message: Ungranted<Req>,
+  message: RequestWithoutGrant<Req>,
 ): Promise<z.output<Req>> {
-  const claims = { sub: holder.sub, act: endpoint.grant, res: grantResource(endpoint, message) };
+  const claims = { sub: holder.sub, act: endpoint.grant, res: computeGrantResource(endpoint, message) };
   return { ...message, grant: await signGrant(holder.token, claims) } as z.output<Req>;
 }
 
@@ -95,7 +95,7 @@ export async function prepareKms(options: RealBusOptions = {}) {
     bus,
     admin,
     /** Adds a grant from the bootstrap admin to a request. */
-    granted: <Req extends z.ZodType>(endpoint: GrantedEndpoint<Req>, message: Ungranted<Req>) =>
+    granted: <Req extends z.ZodType>(endpoint: GrantedEndpoint<Req>, message: RequestWithoutGrant<Req>) =>
       withGrant({ token: admin.token, sub: BOOTSTRAP_SUB }, endpoint, message),
     env,
     dir: dir.path,

@@ -7,10 +7,10 @@ import {
   ColonnadeError,
   encode,
   encodeTree,
+  kmsCreateEnrollment,
   kmsDeliverTask,
-  kmsEnrol,
+  kmsEnroll,
   kmsIssueTask,
-  kmsMakeEnrolment,
   kmsOpenForMerger,
   kmsOpenForWorkload,
   kmsPermitDelivery,
@@ -23,19 +23,19 @@ import {
   type OpenContext,
   type ResolvedTarget,
   rootTarget,
-  TASK_BEAT_SUBJECT,
+  TASK_HEARTBEAT_SUBJECT,
   taskStateSubject,
   taskTarget,
   taskTemplateTarget,
   type Workload,
   zEnc,
-  zTaskBeat,
   zTaskEntry,
+  zTaskHeartbeat,
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { decodeProtectedHeader } from 'jose';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { call, type PreparedKms, prepareKms, rejects, withGrant } from './support.ts';
+import { assertRejectsWithCode, call, type PreparedKms, prepareKms, withGrant } from './support.ts';
 
 let kms: PreparedKms;
 let api: Bus;
@@ -60,7 +60,7 @@ after(async () => {
 /** Sends the heartbeat that pillar-api writes every second. */
 function startHeartbeats(): void {
   const sendHeartbeat = () =>
-    api.putEntry(TASK_BEAT_SUBJECT, encode(zTaskBeat, { v: 1, count: 1 })).catch(() => false);
+    api.putEntry(TASK_HEARTBEAT_SUBJECT, encode(zTaskHeartbeat, { v: 1, count: 1 })).catch(() => false);
   heartbeatTimer = setInterval(() => void sendHeartbeat(), 200);
 }
 function stopHeartbeats(): void {
@@ -95,8 +95,8 @@ const waitUntilTaskKnown = (token: string, item: { context: OpenContext; enc: Va
     return !(reply instanceof Error);
   });
 async function createEnrollment(workload: Workload, sid: string = randomUUID()) {
-  const request = await kms.granted(kmsMakeEnrolment, { workload, sid, lifetime_s: 600 });
-  return api.request(kmsMakeEnrolment, request, call());
+  const request = await kms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+  return api.request(kmsCreateEnrollment, request, call());
 }
 
 describe('a task', () => {
@@ -136,7 +136,7 @@ describe('a task', () => {
       call(),
     );
     const enrollment = await createEnrollment({ kind: 'master', master: 'm1' });
-    const { token } = await api.request(kmsEnrol, { token: enrollment.token }, call());
+    const { token } = await api.request(kmsEnroll, { token: enrollment.token }, call());
     const deliver = (change = {}) =>
       api.request(kmsDeliverTask, { ...taskRef, permit, token, ...change }, call());
     await deliver();
@@ -146,7 +146,7 @@ describe('a task', () => {
       { audience: 'kubernetes' },
       { token: taskToken },
     ])
-      await rejects(deliver(change), 'forbidden');
+      await assertRejectsWithCode(deliver(change), 'forbidden');
     await putTaskState(taskRef.task, false);
     await waitFor('its end', async () => (await deliver().catch((error) => error)) instanceof Error);
   });
@@ -161,8 +161,8 @@ describe('a task', () => {
       const reply = await open(token, [taskSecret]).catch((error: ColonnadeError) => error);
       return reply instanceof ColonnadeError && reply.code === 'unauthorized';
     });
-    await rejects(api.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
-    await rejects(
+    await assertRejectsWithCode(api.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
+    await assertRejectsWithCode(
       open(await issue('never-made'), [await seal(taskTarget('never-made'), 'x')]),
       'unauthorized',
     );
@@ -178,20 +178,23 @@ describe('a task', () => {
       const reply = await open(token, [taskSecret]).catch((error: ColonnadeError) => error);
       return reply instanceof ColonnadeError && reply.code === 'unavailable';
     });
-    await rejects(api.request(kmsRenewWorkload, { token }, call()), 'unavailable');
+    await assertRejectsWithCode(api.request(kmsRenewWorkload, { token }, call()), 'unavailable');
     startHeartbeats();
     await waitUntilTaskKnown(token, taskSecret);
   });
 
   test('gets an identity only with a matching grant from an authorized user', async () => {
-    await rejects(
+    await assertRejectsWithCode(
       api.request(kmsIssueTask, { grant: 'x', task: 't1', template: 'deploy' }, call()),
       'unauthorized',
     );
     const request = await kms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
-    await rejects(api.request(kmsIssueTask, { ...request, task: 't2' }, call()), 'unauthorized');
+    await assertRejectsWithCode(
+      api.request(kmsIssueTask, { ...request, task: 't2' }, call()),
+      'unauthorized',
+    );
     await api.request(kmsIssueTask, request, call());
-    await rejects(api.request(kmsIssueTask, request, call()), 'unauthorized');
+    await assertRejectsWithCode(api.request(kmsIssueTask, request, call()), 'unauthorized');
   });
 });
 
@@ -199,9 +202,9 @@ describe('a master', () => {
   test('enrols once, decrypts what a master token can, and loses access when revoked', async () => {
     const sid = randomUUID();
     const { token: oneTimeToken } = await createEnrollment({ kind: 'master', master: 'm1' }, sid);
-    const { token, workload } = await api.request(kmsEnrol, { token: oneTimeToken }, call());
+    const { token, workload } = await api.request(kmsEnroll, { token: oneTimeToken }, call());
     assert.deepEqual({ ...workload }, { kind: 'master', master: 'm1' });
-    await rejects(api.request(kmsEnrol, { token: oneTimeToken }, call()), 'unauthorized');
+    await assertRejectsWithCode(api.request(kmsEnroll, { token: oneTimeToken }, call()), 'unauthorized');
     const ownSecret = await seal(minionTarget('web-1', 'm1'), 'mine');
     const base = await seal(rootTarget, 'base');
     const foreignSecret = await seal(minionTarget('web-1', 'm2'), 'theirs');
@@ -213,7 +216,7 @@ describe('a master', () => {
       );
     const results = (await merge('m1')).items.map((item) => (item.ok ? item.result : item.error.code));
     assert.deepEqual(results, ['mine', 'base', 'kms_refused']);
-    await rejects(merge('m2'), 'unauthorized');
+    await assertRejectsWithCode(merge('m2'), 'unauthorized');
     const direct = (await open(token, [ownSecret, base, foreignSecret])).items.map((item) => item.ok);
     assert.deepEqual(direct, [true, false, false]);
     const { token: minion } = await api.request(kmsRenewWorkload, { token, minion: 'web-1' }, call());
@@ -223,20 +226,20 @@ describe('a master', () => {
     );
     await api.request(kmsRevokeIdentity, await kms.granted(kmsRevokeIdentity, { jti: sid }), call());
     for (const revokedToken of [token, minion])
-      await rejects(open(revokedToken, [ownSecret]), 'unauthorized');
-    await rejects(merge('m1'), 'unauthorized');
-    await rejects(api.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
+      await assertRejectsWithCode(open(revokedToken, [ownSecret]), 'unauthorized');
+    await assertRejectsWithCode(merge('m1'), 'unauthorized');
+    await assertRejectsWithCode(api.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
   });
 
   test("a merge accepts only a master's identity, and a task cannot get a one-time token", async () => {
     const token = await issue('t1');
     const item = await seal(minionTarget('web-1', 'm1'), 'mine');
-    await rejects(
+    await assertRejectsWithCode(
       merger.request(kmsOpenForMerger, { token, master: 'm1', minion_id: 'web-1', items: [item] }, call()),
       'unauthorized',
     );
     const task = { kind: 'task', task: 't1', template: 'deploy', owner: 'ann' } as const;
-    await rejects(createEnrollment(task), 'bad_request');
+    await assertRejectsWithCode(createEnrollment(task), 'bad_request');
   });
 });
 
@@ -245,7 +248,7 @@ test('explains that identities are unavailable without a root key', async () => 
   await isolatedKms.start();
   const bus = await isolatedKms.bus.as('pillar-api');
   const request = await isolatedKms.granted(kmsIssueTask, { task: 't1', template: 'deploy' });
-  await rejects(bus.request(kmsIssueTask, request, call()), 'key_not_configured');
+  await assertRejectsWithCode(bus.request(kmsIssueTask, request, call()), 'key_not_configured');
 });
 
 test('rotates the key by age, publishes it before it signs, and keeps accepting older tokens', async () => {
@@ -258,9 +261,9 @@ test('rotates the key by age, publishes it before it signs, and keeps accepting 
   const bus = await isolatedKms.bus.as('pillar-api');
   const workload = { kind: 'master', master: 'm1' } as const;
   const sid = randomUUID();
-  const request = await isolatedKms.granted(kmsMakeEnrolment, { workload, sid, lifetime_s: 600 });
-  const enrollment = await bus.request(kmsMakeEnrolment, request, call());
-  const { token: first } = await bus.request(kmsEnrol, { token: enrollment.token }, call());
+  const request = await isolatedKms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+  const enrollment = await bus.request(kmsCreateEnrollment, request, call());
+  const { token: first } = await bus.request(kmsEnroll, { token: enrollment.token }, call());
   const renew = async () => (await bus.request(kmsRenewWorkload, { token: first }, call())).token;
   const getKid = (token: string) => decodeProtectedHeader(token).kid;
   const fetchPublishedKids = async () => {
@@ -291,9 +294,9 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
   const workload = { kind: 'master', master: 'm1' } as const;
   const enroll = async () => {
     const sid = randomUUID();
-    const request = await isolatedKms.granted(kmsMakeEnrolment, { workload, sid, lifetime_s: 600 });
-    const enrollment = await bus.request(kmsMakeEnrolment, request, call());
-    return (await bus.request(kmsEnrol, { token: enrollment.token }, call())).token;
+    const request = await isolatedKms.granted(kmsCreateEnrollment, { workload, sid, lifetime_s: 600 });
+    const enrollment = await bus.request(kmsCreateEnrollment, request, call());
+    return (await bus.request(kmsEnroll, { token: enrollment.token }, call())).token;
   };
   const renew = async (token: string, minion?: string) =>
     (await bus.request(kmsRenewWorkload, { token, ...(minion === undefined ? {} : { minion }) }, call()))
@@ -324,7 +327,10 @@ test('barring a key locks out its forged tokens, even after a newer key has rene
       return codes.every((code) => code === 'unauthorized');
     });
   const items = [await seal(minionTarget('web-1', 'm1'), 'mine')];
-  await rejects(bus.request(kmsOpenForWorkload, { token: minion, items }, call()), 'unauthorized');
+  await assertRejectsWithCode(
+    bus.request(kmsOpenForWorkload, { token: minion, items }, call()),
+    'unauthorized',
+  );
   assert.equal(getKid(await renew(after)), getKid(next));
 });
 

@@ -1,6 +1,6 @@
 import type { HookRun, hooksRun } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { outputTailOf, type RunResult } from './run/run-hooks.ts';
+import { getOutputTail, type RunResult } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
 
 type Request = z.output<typeof hooksRun.request>;
@@ -12,7 +12,7 @@ const MAX_MESSAGE_CHARS = 1024;
  * Creates the endpoint for hooks that can veto an action. A repeated request shares the result of the run in progress,
  * so a client that retries cannot make the hooks run twice at once.
  */
-export function createRunAnswerer(
+export function createRunHandler(
   runner: Runner,
   signal: AbortSignal,
   nextId: () => string,
@@ -27,7 +27,7 @@ export function createRunAnswerer(
     const planned = { id: `request:${nextId()}`, event, subject, parameters, ...minion };
     const reply = runner
       .run(planned, true, signal)
-      .then(answerOf)
+      .then(toHookRun)
       .finally(() => inFlight.delete(key));
     inFlight.set(key, reply);
     return reply;
@@ -38,7 +38,7 @@ function extractMinion({ RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: maste
   return id === undefined || master === undefined ? {} : { minion: { master, id } };
 }
 
-export function answerOf({ status, results, notRun, fault }: RunResult): HookRun {
+export function toHookRun({ status, results, notRun, fault }: RunResult): HookRun {
   return {
     status,
     results: results.map((result) => ({
@@ -46,7 +46,7 @@ export function answerOf({ status, results, notRun, fault }: RunResult): HookRun
       status: result.status,
       reason: result.reason,
       duration_ms: Math.round(result.durationMs),
-      message: outputTailOf(result, MAX_MESSAGE_CHARS),
+      message: getOutputTail(result, MAX_MESSAGE_CHARS),
     })),
     not_run: [...notRun],
     fault: fault?.message,

@@ -3,10 +3,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import {
   busSettings,
   byteCount,
-  type ConfigOf,
+  commaSeparated,
   compatibilitySettings,
   filePath,
-  listOf,
+  type InferConfig,
   logSettings,
   milliseconds,
   oneOf,
@@ -17,7 +17,7 @@ import {
   setting,
   trueOrFalse,
   wholeNumber,
-  withRule,
+  withValidation,
 } from '@colonnade/service-kit';
 import { isVariableName } from './run/environment.ts';
 import { DEFAULT_IGNORED_SUFFIXES } from './run/list-hooks.ts';
@@ -25,7 +25,7 @@ import { DEFAULT_IGNORED_SUFFIXES } from './run/list-hooks.ts';
 /** The EVENTS stream can redeliver any event that it still holds, so runs must be remembered for at least this long. */
 const EVENTS_KEEP_DAYS = 7;
 
-const variableName = withRule(
+const variableName = withValidation(
   plainText,
   isVariableName,
   'has an entry that is not a variable name; list names only, without values',
@@ -38,11 +38,11 @@ export const hookRunnerSettings = {
   stateDir: setting('HOOKS_STATE_DIR', filePath, {
     help: "Folder for the history and the minions' policies. Must be on a local disk",
   }),
-  ignoredSuffixes: setting('HOOKS_IGNORE_SUFFIXES', listOf(plainText), {
+  ignoredSuffixes: setting('HOOKS_IGNORE_SUFFIXES', commaSeparated(plainText), {
     help: 'Comma-separated suffixes of files that are not hooks (case-insensitive)',
     default: DEFAULT_IGNORED_SUFFIXES.join(','),
   }),
-  allowedEnv: setting('HOOKS_ENV', listOf(variableName), {
+  allowedEnv: setting('HOOKS_ENV', commaSeparated(variableName), {
     help: 'Comma-separated environment variables that the service passes on to hooks',
     default: 'TZ',
   }),
@@ -103,7 +103,7 @@ export const hookRunnerSettings = {
   }),
 };
 
-export type HookRunnerConfig = ConfigOf<typeof hookRunnerSettings>;
+export type HookRunnerConfig = InferConfig<typeof hookRunnerSettings>;
 
 /** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readHookRunnerConfig(env: Readonly<Record<string, string | undefined>>): HookRunnerConfig {

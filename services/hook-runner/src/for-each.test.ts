@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createForEach, forEachAtOnce } from './for-each.ts';
+import { createLimitedForEach, forEachConcurrently } from './for-each.ts';
 
 test('limits concurrency across all calls, and runs every item', async () => {
-  const forEach = createForEach(3);
+  const forEach = createLimitedForEach(3);
   let running = 0;
   let maxRunning = 0;
   const done: number[] = [];
@@ -21,7 +21,7 @@ test('limits concurrency across all calls, and runs every item', async () => {
 });
 
 test('after a failure, a call starts no more items and waits for running ones, while other calls continue', async () => {
-  const forEach = createForEach(2);
+  const forEach = createLimitedForEach(2);
   const done: string[] = [];
   const failing = forEach(['a', 'b', 'c'], async (name) => {
     if (name === 'a') throw new Error('a fails');
@@ -33,5 +33,5 @@ test('after a failure, a call starts no more items and waits for running ones, w
   assert.ok(done.includes('b') && !done.includes('c'));
   await other;
   assert.ok(done.includes('x') && done.includes('y'));
-  await forEachAtOnce([], 2, async () => assert.fail());
+  await forEachConcurrently([], 2, async () => assert.fail());
 });

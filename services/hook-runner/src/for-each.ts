@@ -5,7 +5,7 @@ type ForEach = <T>(items: readonly T[], work: (item: T) => Promise<void>) => Pro
  * only after every item that it started has finished.
  * @throws the first error of a call, after which that call starts no more items
  */
-export function createForEach(concurrency: number): ForEach {
+export function createLimitedForEach(concurrency: number): ForEach {
   let freeSlots = concurrency;
   const waiting: (() => void)[] = [];
   const runInSlot = async (work: () => Promise<void>) => {
@@ -31,11 +31,11 @@ export function createForEach(concurrency: number): ForEach {
   };
 }
 
-/** Runs `work` on each item, at most `concurrency` at a time. See `createForEach`. */
-export function forEachAtOnce<T>(
+/** Runs `work` on each item, at most `concurrency` at a time. See `createLimitedForEach`. */
+export function forEachConcurrently<T>(
   items: readonly T[],
   concurrency: number,
   work: (item: T) => Promise<void>,
 ): Promise<void> {
-  return createForEach(concurrency)(items, work);
+  return createLimitedForEach(concurrency)(items, work);
 }

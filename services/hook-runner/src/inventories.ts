@@ -7,7 +7,7 @@ import type { PlannedRun } from './plan-run.ts';
 const MAX_FILES = 1000;
 const PRUNE_BATCH_SIZE = 100;
 
-export function inventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>): string {
+export function getInventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>): string {
   return path.join(stateDir, 'inventories', 'failed');
 }
 
@@ -16,13 +16,13 @@ export function inventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>
  * earlier file.
  * @returns the parameter with the file's path, or no parameters if the run has no inventory
  */
-export async function placeInventory(
+export async function writeRejectedInventory(
   config: Pick<HookRunnerConfig, 'stateDir'>,
   { id, inventory }: Pick<PlannedRun, 'id' | 'inventory'>,
   maxFiles: number = MAX_FILES,
 ): Promise<Record<string, string>> {
   if (inventory === undefined) return {};
-  const folder = inventoryFolder(config);
+  const folder = getInventoryFolder(config);
   const file = path.join(folder, `${id.replaceAll(':', '-')}.json`);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await rm(file, { force: true });

@@ -5,19 +5,19 @@ import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from './config.ts';
 import { publishGenerationEnd } from './generation/publish-ends.ts';
-import { RETRY_MS } from './generation/retry-delays.ts';
-import { LOOK_EVERY_MS, type Scheduler } from './generation/scheduler.ts';
-import { type LeadParts, leadOnce } from './lead/lead.ts';
-import { LOOK_EVERY_MS as LEASE_POLL_MS } from './lead/readers.ts';
-import { checkSubject, hooksOfSubject, planExternalRun, planRun } from './plan-run.ts';
+import { INITIAL_RETRY_MS } from './generation/retry-delays.ts';
+import { type GenerationScheduler, SCHEDULER_POLL_MS } from './generation/scheduler.ts';
+import { type LeadershipDeps, runLeaderTerm } from './lead/lead.ts';
+import { LEASE_POLL_MS } from './lead/readers.ts';
+import { assertEventMatchesSubject, findHookEventForSubject, planExternalRun, planRun } from './plan-run.ts';
 import { pruneHistory } from './prune-history.ts';
 import { sendRefreshes } from './refresh-queue.ts';
-import { eventRetryInMs, retryEvents } from './retry-events.ts';
+import { computeEventRetryDelayMs, retryEvents } from './retry-events.ts';
 import type { Runner } from './runner.ts';
-import type { Assistant } from './standbys/assist.ts';
+import type { StandbyWorker } from './standbys/assist.ts';
 import type { RunStore } from './store/run-store.ts';
 import type { Touch } from './store/touches.ts';
-import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
+import { consumeEvents, consumeTouches, type HookEventSource } from './take-events.ts';
 import type { Telemetry } from './telemetry.ts';
 
 const MAX_SPACING_MS = 200;
@@ -26,10 +26,10 @@ const MAX_SPACING_MS = 200;
  * The one job that every process runs. Each round waits until this process is the leader, and ends when it loses
  * leadership. The jobs that maintain the lease are in `lead/`.
  */
-export function leadJob(deps: LeadParts): Job {
+export function leadJob(deps: LeadershipDeps): Job {
   return {
     everyMs: 0,
-    run: ({ signal }) => leadOnce(deps, signal),
+    run: ({ signal }) => runLeaderTerm(deps, signal),
     backoff: { firstMs: 1000 },
     logFailure: deps.telemetry.leadFailed,
     flow: deps.telemetry.flow('job', 'lead'),
@@ -37,18 +37,18 @@ export function leadJob(deps: LeadParts): Job {
 }
 
 /** With `HOOKS_ON_STANDBYS`, every process also offers to run hooks for the leader. */
-export function offerJob(worker: Assistant, telemetry: Telemetry): Job {
+export function offerJob(worker: StandbyWorker, telemetry: Telemetry): Job {
   return { everyMs: LEASE_POLL_MS, run: worker.offer, logFailure: telemetry.sharingFailed };
 }
 
-export type LeaderParts = {
+export type LeaderJobDeps = {
   config: HookRunnerConfig;
   bus: Bus;
   store: RunStore;
   runner: Runner;
   /** Set if standbys run hooks too. Only the first attempt at a service's event uses it. */
   shared: { runner: Runner; atOnce(): number } | undefined;
-  scheduler: Scheduler;
+  scheduler: GenerationScheduler;
   dateGuard: DateGuard;
   telemetry: Telemetry;
   /** Stores work for the next generation, and wakes the `generate` job. */
@@ -58,7 +58,7 @@ export type LeaderParts = {
 };
 
 /** The leader's jobs, which all stop before its store is closed. */
-export function leaderJobs(deps: LeaderParts) {
+export function leaderJobs(deps: LeaderJobDeps) {
   const { config, bus, store, runner, scheduler, telemetry, dateGuard, noteTouched, stopHooks: hooks } = deps;
   const { generations, retries } = store;
   const touchSpacingMs = Math.min(config.generationDebounceMs / 5, MAX_SPACING_MS);
@@ -67,16 +67,16 @@ export function leaderJobs(deps: LeaderParts) {
     run: ({ signal }) => consume(signal),
     logFailure: telemetry.leadFailed,
   });
-  const runHooks = (source: EventSource, executor = { runner, atOnce: () => config.concurrency }): Job =>
+  const runHooks = (source: HookEventSource, executor = { runner, atOnce: () => config.concurrency }): Job =>
     consumerJob((intake) =>
-      takeEvents(bus, source, executor.runner, executor.atOnce, telemetry, { taking: intake, hooks }),
+      consumeEvents(bus, source, executor.runner, executor.atOnce, telemetry, { taking: intake, hooks }),
     );
   return {
     runEstateHooks: runHooks({
       consumer: hooksConsumer,
-      check: checkSubject,
+      check: assertEventMatchesSubject,
       plan: planRun,
-      hooksOf: hooksOfSubject,
+      hooksOf: findHookEventForSubject,
       noteGone: (minion) =>
         noteTouched([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
     }),
@@ -86,7 +86,7 @@ export function leaderJobs(deps: LeaderParts) {
         plan: planExternalRun,
         readFilter: runner.readFilter,
         noteFailed: ({ id: run }, { subject, seq, payload, trace }) =>
-          retries.add({ run, subject, seq, payload, trace }, eventRetryInMs(1)),
+          retries.add({ run, subject, seq, payload, trace }, computeEventRetryDelayMs(1)),
       },
       deps.shared,
     ),
@@ -98,12 +98,12 @@ export function leaderJobs(deps: LeaderParts) {
       logFailure: telemetry.retriesFailed,
     },
     noteTouches: consumerJob((signal) =>
-      takeTouches(bus, checkSubject, noteTouched, telemetry, signal, touchSpacingMs),
+      consumeTouches(bus, assertEventMatchesSubject, noteTouched, telemetry, signal, touchSpacingMs),
     ),
     generate: {
-      everyMs: LOOK_EVERY_MS,
+      everyMs: SCHEDULER_POLL_MS,
       run: ({ signal }) => scheduler.generateIfDue({ taking: signal, hooks }),
-      backoff: { firstMs: RETRY_MS },
+      backoff: { firstMs: INITIAL_RETRY_MS },
       logFailure: telemetry.generationsFailed,
     },
     publishGenerationEnds: {

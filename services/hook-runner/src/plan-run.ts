@@ -1,19 +1,19 @@
 import {
+  buildSubject,
   type CloudEvent,
   ColonnadeError,
   EVENT_DATA,
   eventMsgId,
+  getExpectedEventSubject,
+  parseServiceSource,
   readStoredEvent,
-  serviceOfSource,
-  subjectOf,
-  subjectOfEvent,
 } from '@colonnade/contracts';
 import {
-  canonicalText,
   compareCodePoints,
-  jsonOfParts,
-  orderedText,
-  partsOfJson,
+  joinJsonMembers,
+  splitJsonMembers,
+  stringifyCanonical,
+  stringifyOrdered,
   type Value,
 } from '@colonnade/value';
 import type { z } from 'zod';
@@ -63,13 +63,13 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
     : { id, event: nativeEvent, subject, parameters: buildEventParameters(event) };
 }
 
-const PILLAR_SUBJECTS = subjectOf('events', 'pillar.');
+const PILLAR_SUBJECTS = buildSubject('events', 'pillar.');
 
 /**
  * Finds the hooks for a pillar event from its subject alone. These are the most common events, and this saves calling
  * `planRun` on them.
  */
-export function hooksOfSubject(subject: string): HookEventName | undefined {
+export function findHookEventForSubject(subject: string): HookEventName | undefined {
   return subject.startsWith(PILLAR_SUBJECTS) ? NATIVE_HOOK_EVENTS.pillar : undefined;
 }
 
@@ -78,8 +78,8 @@ export function hooksOfSubject(subject: string): HookEventName | undefined {
  * can only publish key events could forge a minion deletion.
  * @throws ColonnadeError `bad_request` if they don't match
  */
-export function checkSubject(event: CloudEvent, subject: string): void {
-  if (subjectOfEvent(event) === subject) return;
+export function assertEventMatchesSubject(event: CloudEvent, subject: string): void {
+  if (getExpectedEventSubject(event) === subject) return;
   throw new ColonnadeError(
     'bad_request',
     `an event on ${subject} has a type that does not match its subject`,
@@ -92,8 +92,8 @@ export function checkSubject(event: CloudEvent, subject: string): void {
  */
 export function planExternalRun(event: CloudEvent, payload: Uint8Array): PlannedRun {
   const { COLONNADE_EVENT_CLOCK: _, ...parameters } = buildEventParameters(event);
-  const eventJson = orderedText(readStoredEvent(payload) ?? {});
-  const members = partsOfJson(eventJson);
+  const eventJson = stringifyOrdered(readStoredEvent(payload) ?? {});
+  const members = splitJsonMembers(eventJson);
   // Events from one service stay in order if they share a subject or have no subject.
   const subject = `${event.source}/${event.subject}`;
   return {
@@ -104,19 +104,19 @@ export function planExternalRun(event: CloudEvent, payload: Uint8Array): Planned
     parameters: {
       ...parameters,
       COLONNADE_EVENT_SOURCE: event.source,
-      COLONNADE_EVENT_SERVICE: serviceOfSource(event.source) ?? '',
+      COLONNADE_EVENT_SERVICE: parseServiceSource(event.source) ?? '',
       COLONNADE_EVENT_DATA: sortKeys(members.get('data_base64') ?? members.get('data') ?? 'null'),
       COLONNADE_EVENT_JSON: eventJson,
     },
   };
 }
 
-/** Sorts keys like `canonicalText`, but preserves every digit of each number. */
+/** Sorts keys like `stringifyCanonical`, but preserves every digit of each number. */
 function sortKeys(json: string): string {
   if (!/^[[{]/u.test(json)) return json;
-  const members = Array.from(partsOfJson(json), ([name, member]) => [name, sortKeys(member)] as const);
+  const members = Array.from(splitJsonMembers(json), ([name, member]) => [name, sortKeys(member)] as const);
   if (json.startsWith('[')) return `[${members.map(([, member]) => member).join(',')}]`;
-  return jsonOfParts(members.sort(([a], [b]) => compareCodePoints(a, b)));
+  return joinJsonMembers(members.sort(([a], [b]) => compareCodePoints(a, b)));
 }
 
 /** The hook folders for Colonnade's own events, keyed by the first word of the event type. */
@@ -184,6 +184,6 @@ function buildEventParameters(event: CloudEvent) {
     COLONNADE_EVENT_SUBJECT: event.subject,
     COLONNADE_EVENT_TIME: event.time,
     COLONNADE_EVENT_CLOCK: event.clock,
-    COLONNADE_EVENT_DATA: canonicalText(event.data),
+    COLONNADE_EVENT_DATA: stringifyCanonical(event.data),
   };
 }

@@ -1,6 +1,6 @@
 import { cp, mkdir, mkdtemp, rename, rm, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { describeEvent } from './run/describe-event.ts';
+import { describeHookEvent } from './run/describe-event.ts';
 import { HOOK_EVENT_NAMES, type HookEventName } from './run/hook-events.ts';
 
 /** The hook folders that ship with hook-runner. Each has a disabled example. */
@@ -14,7 +14,7 @@ const README_FOOTER =
  * @returns the names of the folders that were created
  * @throws file system errors
  */
-export async function prepareFolders(hooksDir: string): Promise<string[]> {
+export async function prepareHookFolders(hooksDir: string): Promise<string[]> {
   await mkdir(hooksDir, { recursive: true, mode: 0o755 });
   const created: string[] = [];
   for (const name of HOOK_EVENT_NAMES) {
@@ -36,7 +36,7 @@ async function copyAtomically(name: HookEventName, to: string): Promise<boolean>
   try {
     const draft = path.join(tempFolder, path.basename(to));
     await cp(path.join(SHIPPED_HOOKS_DIR, name), draft, { recursive: true });
-    const readme = `# ${name}\n\n${describeEvent(name)}\n\n${README_FOOTER}\n`;
+    const readme = `# ${name}\n\n${describeHookEvent(name)}\n\n${README_FOOTER}\n`;
     await writeFile(path.join(draft, 'README.md'), readme, { mode: 0o644 });
     return await rename(draft, to).then(
       () => true,

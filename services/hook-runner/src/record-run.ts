@@ -10,7 +10,7 @@ const RUNNER_USERNAME = 'system:hook-runner';
  * can contain anything.
  * @throws ColonnadeError `bus_unavailable`
  */
-export async function recordRun(
+export async function auditHookRun(
   auditor: Auditor,
   planned: Pick<PlannedRun, 'id' | 'event' | 'subject'>,
   result: RunResult,

@@ -6,8 +6,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { tempDir } from '../../../test/support/temp.ts';
-import { type LeaderParts, leaderJobs } from './jobs.ts';
-import { parseRefreshList, refreshFolder } from './refresh-queue.ts';
+import { type LeaderJobDeps, leaderJobs } from './jobs.ts';
+import { getRefreshFolder, parseRefreshList } from './refresh-queue.ts';
 import { createTelemetry } from './telemetry.ts';
 
 test('parsing a list groups minions by master, removes duplicates and counts invalid lines', () => {
@@ -32,7 +32,7 @@ describe('the queue', () => {
     keepMs = 60_000,
   ) => {
     await using dir = await tempDir('refresh');
-    const folder = refreshFolder(dir.path);
+    const folder = getRefreshFolder(dir.path);
     await mkdir(folder, { recursive: true });
     for (const [name, text] of Object.entries(files)) {
       await mkdir(path.dirname(path.join(folder, name)), { recursive: true });
@@ -64,7 +64,7 @@ describe('the queue', () => {
       runner: {},
       dateGuard: { trustedNowMs: Date.now },
       telemetry,
-    } as unknown as LeaderParts;
+    } as unknown as LeaderJobDeps;
     await using job = startJob(leaderJobs(deps).sendRefreshes);
     await job.idle();
     return { left: await readdir(folder), logged: logged.join(''), noted: outcomes };

@@ -12,7 +12,7 @@ import type { Telemetry } from './telemetry.ts';
 /**
  * The folder where hooks queue lists of minions to refresh. See `policy-generation-finished/50-salt-refresh-pillar`.
  */
-export function refreshFolder(stateDir: string): string {
+export function getRefreshFolder(stateDir: string): string {
   return path.join(stateDir, 'refresh');
 }
 
@@ -26,7 +26,7 @@ export async function queueRefresh(
   generation: string,
   minions: readonly string[],
 ): Promise<void> {
-  const file = path.join(refreshFolder(stateDir), generation);
+  const file = path.join(getRefreshFolder(stateDir), generation);
   try {
     await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
     const list = minions.map((minion) => `${minion}\n`).join('');
@@ -39,8 +39,8 @@ export async function queueRefresh(
 }
 
 /** Whether a generation's refresh is still waiting to be sent to the masters. */
-export async function isQueued(stateDir: string, generation: string): Promise<boolean> {
-  return (await stat(path.join(refreshFolder(stateDir), generation)).catch(() => undefined)) !== undefined;
+export async function isRefreshQueued(stateDir: string, generation: string): Promise<boolean> {
+  return (await stat(path.join(getRefreshFolder(stateDir), generation)).catch(() => undefined)) !== undefined;
 }
 
 const BUDGET_MS = 5000;
@@ -61,7 +61,7 @@ type RefreshDeps = {
  * @throws the first failure. A bad list does not block the others, but an outage ends the round.
  */
 export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Promise<void> {
-  const folder = refreshFolder(deps.config.stateDir);
+  const folder = getRefreshFolder(deps.config.stateDir);
   // The folder is almost always empty, and listing it takes less time than waking another thread would.
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const entries = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile());

@@ -20,7 +20,7 @@ import { startJob } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../test/support/temp.ts';
 import { readHookRunnerConfig } from './config.ts';
-import { type LeaderParts, leaderJobs } from './jobs.ts';
+import { type LeaderJobDeps, leaderJobs } from './jobs.ts';
 import { planExternalRun } from './plan-run.ts';
 import { requeueEvent } from './retry-events.ts';
 import { createRunner } from './runner.ts';
@@ -75,7 +75,7 @@ async function startWorld() {
   const bus = { publishDurable: async (letter: (typeof letters)[number]) => void letters.push(letter) };
   const dateGuard = { trustedNowMs: Date.now };
   const deps = { config, dateGuard, bus, store, runner, telemetry, stopHooks: new AbortController().signal };
-  const job = resources.use(startJob(leaderJobs(deps as unknown as LeaderParts).retryEvents));
+  const job = resources.use(startJob(leaderJobs(deps as unknown as LeaderJobDeps).retryEvents));
   return {
     letters,
     errors,

@@ -1,4 +1,4 @@
-import { type Bus, type Route, route } from '@colonnade/bus';
+import { type Bus, createRoute, type Route } from '@colonnade/bus';
 import {
   type CloudEvent,
   ColonnadeError,
@@ -8,21 +8,21 @@ import {
   eventsDeadSubject,
   HEADER_HOOKS_SUCCEEDED,
   hooksRetry,
+  parseServiceSource,
   readTraceContext,
-  serviceOfSource,
   startCall,
   zDeadLetter,
   zServiceEvent,
 } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
-import { inSpan } from '@colonnade/service-kit/spans';
+import { withSpan } from '@colonnade/service-kit/spans';
 import type { z } from 'zod';
 import type { HookRunnerConfig } from './config.ts';
-import { forEachAtOnce } from './for-each.ts';
-import { retryInMs } from './generation/retry-delays.ts';
+import { forEachConcurrently } from './for-each.ts';
+import { computeRetryDelayMs } from './generation/retry-delays.ts';
 import { planExternalRun } from './plan-run.ts';
-import { explainFailure } from './run/run-hooks.ts';
+import { describeRunFailure } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
 import type { EventRetries, WaitingEvent } from './store/event-retries.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -38,8 +38,8 @@ type Deps = {
   dateGuard: DateGuard;
 };
 
-export function eventRetryInMs(tries: number): number {
-  return retryInMs(tries, Math.random());
+export function computeEventRetryDelayMs(tries: number): number {
+  return computeRetryDelayMs(tries, Math.random());
 }
 
 /**
@@ -52,7 +52,7 @@ export async function retryEvents(
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Promise<NextRound> {
   const due = deps.retries.due(config.concurrency);
-  await forEachAtOnce(due, config.concurrency, async (waitingEvent) => {
+  await forEachConcurrently(due, config.concurrency, async (waitingEvent) => {
     if (!stop.taking.aborted) await retryEvent(waitingEvent, config.retryMs, deps, stop.hooks);
   });
   return due.length > 0 ? 'more' : undefined;
@@ -60,7 +60,7 @@ export async function retryEvents(
 
 /** Handles `colonnade events retry-hooks`. */
 export function retryRoute(retries: EventRetries): Route {
-  return route(hooksRetry, async (request) => {
+  return createRoute(hooksRetry, async (request) => {
     requeueEvent(retries, request);
     return {};
   });
@@ -93,7 +93,7 @@ async function retryEvent(
   const event = decode(zServiceEvent, waitingEvent.payload);
   try {
     const planned = { ...planExternalRun(event, waitingEvent.payload), isRetry: true };
-    const result = await inSpan(
+    const result = await withSpan(
       `hooks ${planned.event}`,
       waitingEvent.trace ?? readTraceContext(event) ?? {},
       () => runner.run(planned, false, signal),
@@ -106,15 +106,15 @@ async function retryEvent(
       return retries.postpone(
         waitingEvent.run,
         waitingEvent.tries + 1,
-        eventRetryInMs(waitingEvent.tries + 1),
+        computeEventRetryDelayMs(waitingEvent.tries + 1),
       );
     }
-    await publishDeadLetter(waitingEvent, event, explainFailure(result, 'last line'), deps.bus);
+    await publishDeadLetter(waitingEvent, event, describeRunFailure(result, 'last line'), deps.bus);
     retries.giveUp(waitingEvent.run);
     telemetry.eventDeadLettered(waitingEvent.run, waitingEvent.tries + 1);
   } catch (error) {
     if (signal.aborted) return;
-    retries.postpone(waitingEvent.run, waitingEvent.tries, eventRetryInMs(waitingEvent.tries));
+    retries.postpone(waitingEvent.run, waitingEvent.tries, computeEventRetryDelayMs(waitingEvent.tries));
     throw error;
   }
 }
@@ -138,7 +138,7 @@ async function publishDeadLetter(
     subject,
     payload_b64: Buffer.from(JSON.stringify({ id, type, subject: eventSubject, time })).toString('base64'),
   };
-  const service = serviceOfSource(event.source) ?? '-';
+  const service = parseServiceSource(event.source) ?? '-';
   await bus.publishDurable(
     {
       subject: eventsDeadSubject(service),

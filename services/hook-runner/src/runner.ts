@@ -1,16 +1,16 @@
 import path from 'node:path';
 import type { Auditor } from '@colonnade/audit';
-import { ColonnadeError, eventNameOf } from '@colonnade/contracts';
+import { ColonnadeError, parseEventSubject } from '@colonnade/contracts';
 import type { HookRunnerConfig } from './config.ts';
-import { policyFolders } from './generation/policy-folders.ts';
-import { placeInventory } from './inventories.ts';
+import { getPolicyFolders } from './generation/policy-folders.ts';
+import { writeRejectedInventory } from './inventories.ts';
 import type { PlannedRun } from './plan-run.ts';
-import { recordRun } from './record-run.ts';
+import { auditHookRun } from './record-run.ts';
 import { wantsEvent } from './run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from './run/hook-events.ts';
 import { listHooks } from './run/list-hooks.ts';
 import { type RunResult, runHooks } from './run/run-hooks.ts';
-import type { Dispatcher } from './standbys/dispatch.ts';
+import type { HookDispatcher } from './standbys/dispatch.ts';
 import type { RunRecord, RunStore } from './store/run-store.ts';
 import type { Telemetry } from './telemetry.ts';
 
@@ -27,10 +27,14 @@ export type RunnerDeps = {
  * @throws ColonnadeError `unavailable` if the runner is stopping or the hooks cannot be listed, `bus_unavailable` if
  * the audit record was not stored. The run can then be retried without repeating the hooks that finished.
  */
-export type Run = (planned: PlannedRun, unknownStops: boolean, signal: AbortSignal) => Promise<RunResult>;
+export type ExecuteRun = (
+  planned: PlannedRun,
+  unknownStops: boolean,
+  signal: AbortSignal,
+) => Promise<RunResult>;
 
 export type Runner = {
-  run: Run;
+  run: ExecuteRun;
   /** Whether an event currently has any hooks. Also true if its folder cannot be listed. */
   hasHooks(event: HookEventName): Promise<boolean>;
   /** Returns a filter for the NATS subjects that some hook wants. If the folder cannot be listed, all pass. */
@@ -42,7 +46,11 @@ export type Runner = {
 };
 
 /** @param dispatcher spreads the hooks over standbys */
-export function createRunner(config: HookRunnerConfig, deps: RunnerDeps, dispatcher?: Dispatcher): Runner {
+export function createRunner(
+  config: HookRunnerConfig,
+  deps: RunnerDeps,
+  dispatcher?: HookDispatcher,
+): Runner {
   const { store, telemetry, auditor, env } = deps;
   return {
     ended: store.ended,
@@ -56,13 +64,13 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps, dispatc
       listHooks(path.join(config.hooksDir, 'external-event'), config.ignoredSuffixes).then(
         ({ hooks }) =>
           (subject: string) =>
-            hooks.some(({ stated }) => wantsEvent(stated, eventNameOf(subject))),
+            hooks.some(({ stated }) => wantsEvent(stated, parseEventSubject(subject))),
         () => () => true,
       ),
     async run(planned, unknownStops, signal) {
       const { id, event, subject, eventId } = planned;
       const recorded = { id, event, subject, eventId };
-      const inventory = await placeInventory(config, planned);
+      const inventory = await writeRejectedInventory(config, planned);
       using listener = telemetry.watchOf(event, id);
       const result = await runHooks(
         {
@@ -86,7 +94,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps, dispatc
         throw new ColonnadeError('unavailable', 'hook-runner is stopping');
       }
       if (result.fault?.retryable) throw result.fault;
-      await recordRun(auditor, planned, result);
+      await auditHookRun(auditor, planned, result);
       const { status, notRun, fault } = result;
       const isEmpty = result.results.length === 0 && fault === undefined;
       if (!isEmpty) store.end(recorded, { status, notRun, fault: fault?.message });
@@ -103,7 +111,7 @@ function buildFolderParameters(
 ): Record<string, string> {
   if (minion === undefined || !('RUDDER_POLICIES_DIRECTORY_ARCHIVE' in HOOK_EVENTS[event].parameters))
     return {};
-  const { current, next, archive } = policyFolders(config.stateDir, minion.master, minion.id);
+  const { current, next, archive } = getPolicyFolders(config.stateDir, minion.master, minion.id);
   return {
     RUDDER_POLICIES_DIRECTORY_CURRENT: current,
     RUDDER_POLICIES_DIRECTORY_NEW: next,

@@ -1,40 +1,40 @@
 import { randomUUID } from 'node:crypto';
 import { addAbortListener } from 'node:events';
 import { openAuditor } from '@colonnade/audit';
-import { type Bus, connectService, type Route, route, type ServedService } from '@colonnade/bus';
+import { type Bus, connectService, createRoute, type Route, type RunningBusService } from '@colonnade/bus';
 import { hooksGenerate, hooksProgress, hooksRun } from '@colonnade/contracts';
 import {
   createHealth,
   createMetrics,
   createOpsServer,
   type Logger,
-  type Running,
-  untilAborted,
+  type RunningService,
+  waitForAbort,
 } from '@colonnade/service-kit';
-import { type DateWatch, rememberInFolder, startDateGuard } from '@colonnade/service-kit/date-guard';
-import { checkWritable, startFitness } from '@colonnade/service-kit/fitness';
+import { createFolderDateStore, type DateWatch, startDateGuard } from '@colonnade/service-kit/date-guard';
+import { checkWritable, startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
-import { createRunAnswerer } from './answer-run.ts';
+import { createRunHandler } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
-import { type Progress, viewProgress } from './generation/progress.ts';
+import { type RunningGeneration, viewProgress } from './generation/progress.ts';
 import { createScheduler } from './generation/scheduler.ts';
-import { type LeaderParts, leaderJobs, leadJob, offerJob } from './jobs.ts';
-import type { Lead, LeadParts } from './lead/lead.ts';
-import { leaseLost } from './lead/lease.ts';
-import { prepareFolders } from './prepare-folders.ts';
+import { type LeaderJobDeps, leaderJobs, leadJob, offerJob } from './jobs.ts';
+import type { LeadershipDeps, RunnerLeadership } from './lead/lead.ts';
+import { leaseLostError } from './lead/lease.ts';
+import { prepareHookFolders } from './prepare-folders.ts';
 import { retryRoute } from './retry-events.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
-import { openAssistant } from './standbys/assist.ts';
+import { openStandbyWorker } from './standbys/assist.ts';
 import { openDispatcher } from './standbys/dispatch.ts';
 import { createTelemetry } from './telemetry.ts';
-import { acceptedRoutes } from './views/accepted.ts';
+import { acceptedPolicyRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
 import { createRunnerVitals, type ReadVitals } from './vitals.ts';
 
-export type HookRunner = Running & { url: string };
+export type HookRunner = RunningService & { url: string };
 
 /** At shutdown, running hooks get this long to finish. After that they are terminated and count as unknown. */
 const SHUTDOWN_GRACE_MS = 3000;
@@ -57,7 +57,7 @@ export async function createHookRunner(
   const health = createHealth();
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
-  await prepareFolders(config.hooksDir).then(
+  await prepareHookFolders(config.hooksDir).then(
     (created) => created.length > 0 && telemetry.foldersMade(created),
     (error) => telemetry.foldersFailed(error),
   );
@@ -67,7 +67,7 @@ export async function createHookRunner(
   const intake = new AbortController();
   const hooks = new AbortController();
   const stop = { taking: intake.signal, hooks: hooks.signal };
-  const dateGuard = resources.use(await startDateGuard(rememberInFolder(config.stateDir), logger));
+  const dateGuard = resources.use(await startDateGuard(createFolderDateStore(config.stateDir), logger));
   const readRunnerVitals = withReadiness(health, createRunnerVitals(config));
   const readVitals: ReadVitals = async (...role) => ({
     ...(await readRunnerVitals(...role)),
@@ -75,7 +75,7 @@ export async function createHookRunner(
   });
   let canLead = false;
   const fitness = resources.use(
-    startFitness({
+    startFitnessMonitor({
       service: 'hook-runner',
       hostName: config.hostName,
       channel: bus.peers,
@@ -87,7 +87,7 @@ export async function createHookRunner(
     }),
   );
   let isLeading = false;
-  const work: LeadParts['work'] = async ({ store, lost, isHeld }, standDown, term) => {
+  const work: LeadershipDeps['work'] = async ({ store, lost, isHeld }, standDown, term) => {
     isLeading = true;
     const leader = { store, auditor, telemetry, env, readVitals, isHeld, term, dateGuard };
     await runAsLeader(config, bus, leader, combineStopSignals(stop, lost, standDown)).finally(() => {
@@ -97,7 +97,7 @@ export async function createHookRunner(
   const workerResources = new AsyncDisposableStack();
   if (config.onStandbys) {
     const canAssist = () => !isLeading && !stop.taking.aborted && !fitness.standsDown();
-    const worker = openAssistant({
+    const worker = openStandbyWorker({
       config,
       bus,
       telemetry,
@@ -141,7 +141,11 @@ export async function createHookRunner(
 }
 
 type LeaderDeps = RunnerDeps &
-  Pick<Lead, 'isHeld'> & { dateGuard: DateWatch; readVitals: ReadVitals; term: string | undefined };
+  Pick<RunnerLeadership, 'isHeld'> & {
+    dateGuard: DateWatch;
+    readVitals: ReadVitals;
+    term: string | undefined;
+  };
 type StopSignals = { taking: AbortSignal; hooks: AbortSignal };
 
 /**
@@ -174,7 +178,7 @@ async function runAsLeader(
     runner: createRunner(config, deps, dispatcher),
     atOnce: dispatcher.capacity,
   };
-  const running = new Set<Progress>();
+  const running = new Set<RunningGeneration>();
   const scheduler = createScheduler(config, {
     bus,
     store: generations,
@@ -183,7 +187,7 @@ async function runAsLeader(
     running,
     dateGuard,
   });
-  const recordTouched: LeaderParts['noteTouched'] = (touched, options = {}) => {
+  const recordTouched: LeaderJobDeps['noteTouched'] = (touched, options = {}) => {
     generations.touch(touched, options);
     scheduler.noteChange();
     jobs.generate.wake();
@@ -206,18 +210,18 @@ async function runAsLeader(
   // `serve` below can block on NATS, and the jobs must still stop taking work if that happens.
   using _stopping = addAbortListener(stop.taking, () => void jobs[Symbol.asyncDispose]());
   const routes = [
-    route(hooksRun, createRunAnswerer(runner, stop.hooks, randomUUID)),
-    route(hooksGenerate, async ({ all }, { user = 'a user' }) => {
+    createRoute(hooksRun, createRunHandler(runner, stop.hooks, randomUUID)),
+    createRoute(hooksGenerate, async ({ all }, { user = 'a user' }) => {
       recordTouched([{ kind: 'all', cause: `asked for by ${user}` }], { rewrite: all });
       return {};
     }),
-    ...acceptedRoutes(config.stateDir, bus, generations),
-    route(hooksProgress, async () => viewProgress([...running][0], generations)),
+    ...acceptedPolicyRoutes(config.stateDir, bus, generations),
+    createRoute(hooksProgress, async () => viewProgress([...running][0], generations)),
     retryRoute(retries),
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),
   ];
   await using _served = await serve(bus, routes, deps);
-  await untilAborted(stop.taking);
+  await waitForAbort(stop.taking);
   // Keep serving requests until the last hook has finished.
   await jobs[Symbol.asyncDispose]();
 }
@@ -226,7 +230,7 @@ function serve(
   bus: Bus,
   routes: readonly Route[],
   { store, telemetry, isHeld, readVitals: readRunnerVitals }: LeaderDeps,
-): Promise<ServedService> {
+): Promise<RunningBusService> {
   const description = 'Compiles policies, and runs the executables of hooks.d.';
   const readVitals = async () => ({
     ...(await readRunnerVitals(isHeld() ? 'leader' : 'standby', true)),
@@ -242,12 +246,12 @@ function serve(
  * Wraps a route so that it only answers while this process is the leader. A leader that was frozen or disconnected may
  * have requests queued, and its answers would be stale.
  */
-function onlyWhileLeading({ endpoint, handle }: Route, isHeld: Lead['isHeld']): Route {
+function onlyWhileLeading({ endpoint, handle }: Route, isHeld: RunnerLeadership['isHeld']): Route {
   return {
     endpoint,
     async handle(message, call) {
       const reply = isHeld() ? await handle(message, call) : undefined;
-      if (!isHeld()) throw leaseLost();
+      if (!isHeld()) throw leaseLostError();
       return reply;
     },
   };

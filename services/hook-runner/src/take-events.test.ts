@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Bus, Delivery, MessageTask, Verdict } from '@colonnade/bus';
+import type { Bus, Delivery, MessageTask, MessageVerdict } from '@colonnade/bus';
 import {
+  type AffectedTarget,
   cloudEventType,
   type EventType,
   eventSubject,
   hooksConsumer,
-  type Touched,
 } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
-import { hooksOfSubject, planRun } from './plan-run.ts';
+import { findHookEventForSubject, planRun } from './plan-run.ts';
 import type { Runner } from './runner.ts';
 import type { MinionName } from './store/touches.ts';
-import { takeEvents, takeTouches } from './take-events.ts';
+import { consumeEvents, consumeTouches } from './take-events.ts';
 import { createTelemetry } from './telemetry.ts';
 
 function buildDelivery([type, data]: SentEvent, i: number): Delivery {
@@ -30,7 +30,7 @@ function buildDelivery([type, data]: SentEvent, i: number): Delivery {
 }
 type SentEvent = readonly [EventType, object];
 
-async function runTask({ ordered, finish }: MessageTask): Promise<Verdict> {
+async function runTask({ ordered, finish }: MessageTask): Promise<MessageVerdict> {
   try {
     await ordered?.run();
     await finish?.();
@@ -42,13 +42,15 @@ async function runTask({ ordered, finish }: MessageTask): Promise<Verdict> {
 
 /** A fake bus that delivers one batch and records the verdicts. */
 function fakeBus(sent: readonly SentEvent[]) {
-  let pendingVerdicts: Promise<readonly Verdict[]> | undefined;
+  let pendingVerdicts: Promise<readonly MessageVerdict[]> | undefined;
   const bus: Pick<Bus, 'consume' | 'consumeWindow'> = {
     async consumeWindow(_, { plan }) {
       pendingVerdicts = plan(sent.map(buildDelivery)).then((tasks) => Array.fromAsync(tasks, runTask));
     },
     async consume(_, { handle }) {
-      pendingVerdicts = handle(sent.map(buildDelivery), undefined as never) as Promise<readonly Verdict[]>;
+      pendingVerdicts = handle(sent.map(buildDelivery), undefined as never) as Promise<
+        readonly MessageVerdict[]
+      >;
     },
   };
   return { bus, kinds: async () => (await pendingVerdicts)?.map(({ kind }) => kind) };
@@ -73,7 +75,7 @@ function startBatch(sent: readonly SentEvent[], onMinionRemoved: (minion: Minion
     },
   };
   const source = { consumer: hooksConsumer, plan: planRun, noteGone: onMinionRemoved };
-  void takeEvents(bus, source, runner, () => 2, telemetry, { taking: never, hooks: never });
+  void consumeEvents(bus, source, runner, () => 2, telemetry, { taking: never, hooks: never });
   return async () => {
     release.resolve();
     return await kinds();
@@ -88,9 +90,9 @@ const broken = () => {
 
 /** The minions that a batch touches, and the batch's verdicts. */
 async function collectTouches(sent: readonly SentEvent[], check?: () => void) {
-  const recorded: (readonly Touched[])[] = [];
+  const recorded: (readonly AffectedTarget[])[] = [];
   const { bus, kinds } = fakeBus(sent);
-  await takeTouches(bus, check, (touched) => recorded.push(touched), telemetry, never);
+  await consumeTouches(bus, check, (touched) => recorded.push(touched), telemetry, never);
   return { noted: recorded, kinds: await kinds() };
 }
 
@@ -128,10 +130,10 @@ test('events without hooks list their folder once and run nothing, but still mar
   const source = {
     consumer: hooksConsumer,
     plan: planRun,
-    hooksOf: hooksOfSubject,
+    hooksOf: findHookEventForSubject,
     noteGone: onMinionRemoved,
   };
-  await takeEvents(
+  await consumeEvents(
     bus,
     source,
     runner,
@@ -181,6 +183,6 @@ test('an event that its publisher is not allowed to send touches no minions', as
 
 test('retries an event if its touches cannot be recorded', async () => {
   const { bus, kinds } = fakeBus([['minion.registered', east('new')]]);
-  await takeTouches(bus, undefined, broken, telemetry, never);
+  await consumeTouches(bus, undefined, broken, telemetry, never);
   assert.deepEqual(await kinds(), ['retry']);
 });

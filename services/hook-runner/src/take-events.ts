@@ -1,14 +1,19 @@
-import { type Bus, type Delivery, DONE, type MessageTask, type Verdict } from '@colonnade/bus';
+import { type Bus, type Delivery, DONE, type MessageTask, type MessageVerdict } from '@colonnade/bus';
 import {
+  affectedMinionsConsumer,
   type CloudEvent,
   type ConsumerDefinition,
   decode,
   LIMITS,
-  touchesConsumer,
   zServiceEvent,
 } from '@colonnade/contracts';
-import { inSpan } from '@colonnade/service-kit/spans';
-import { causeOf, EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
+import { withSpan } from '@colonnade/service-kit/spans';
+import {
+  ALL_MINIONS,
+  describeChangeCause,
+  findRemovedMinion,
+  listTouchedByEvent,
+} from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { HookEventName } from './run/hook-events.ts';
 import type { Runner } from './runner.ts';
@@ -16,7 +21,7 @@ import type { MinionName, Touch } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
 
 /** A stream of events, and how to turn them into hook runs. */
-export type EventSource = {
+export type HookEventSource = {
   consumer: ConsumerDefinition;
   /** See `planRun`. */
   plan: (event: CloudEvent, payload: Uint8Array) => PlannedRun | undefined;
@@ -35,7 +40,7 @@ export type EventSource = {
   noteFailed?: (planned: PlannedRun, delivery: Delivery) => void;
 };
 
-type Deps = { from: EventSource; runner: Runner; telemetry: Telemetry; signal: AbortSignal };
+type Deps = { from: HookEventSource; runner: Runner; telemetry: Telemetry; signal: AbortSignal };
 
 type ParsedDelivery = {
   delivery: Delivery;
@@ -56,9 +61,9 @@ const FLOOD_BATCH_SIZE = 8;
  * up to `getConcurrency()` subjects run at once. An event is acknowledged once its run's result has been stored and copied.
  * After a batch without hooks, the next pull waits briefly so that events can accumulate.
  */
-export function takeEvents(
+export function consumeEvents(
   bus: Pick<Bus, 'consumeWindow'>,
-  source: EventSource,
+  source: HookEventSource,
   runner: Runner,
   getConcurrency: () => number,
   telemetry: Telemetry,
@@ -76,7 +81,7 @@ export function takeEvents(
 }
 
 /** Parses and checks a message without throwing. */
-function readDelivery(delivery: Delivery, check: EventSource['check']): ParsedDelivery {
+function readDelivery(delivery: Delivery, check: HookEventSource['check']): ParsedDelivery {
   let event: CloudEvent | undefined;
   try {
     event = decode(zServiceEvent, delivery.payload);
@@ -127,8 +132,8 @@ async function planBatch(batch: readonly Delivery[], deps: Deps): Promise<Messag
  * Marks a minion as gone, so that the next generation removes its folder. Deletion hooks need that folder, so they must
  * run first.
  */
-function notifyMinionRemoved(event: CloudEvent, source: EventSource): void {
-  const removed = goneBy(event);
+function notifyMinionRemoved(event: CloudEvent, source: HookEventSource): void {
+  const removed = findRemovedMinion(event);
   if (removed !== undefined) source.noteGone?.({ master: removed.master, id: removed.id });
 }
 
@@ -152,7 +157,7 @@ async function runEvent(planned: PlannedRun, delivery: Delivery, deps: Deps): Pr
   const finishedRun = runner.ended(planned.id);
   const span = { kind: 'consumer', traceparent: undefined, ...delivery.trace } as const;
   const result =
-    finishedRun ?? (await inSpan(`hooks ${planned.event}`, span, () => runner.run(planned, false, signal)));
+    finishedRun ?? (await withSpan(`hooks ${planned.event}`, span, () => runner.run(planned, false, signal)));
   if (result.status === 'error') from.noteFailed?.(planned, delivery);
   if (finishedRun !== undefined) telemetry.taken('known');
   else telemetry.taken(result.results.length === 0 ? 'no hooks' : 'run');
@@ -164,20 +169,20 @@ async function runEvent(planned: PlannedRun, delivery: Delivery, deps: Deps): Pr
  * because an import touches thousands of minions.
  * @param spacingMs the minimum time between partial batches, since each batch costs an fsync
  */
-export function takeTouches(
+export function consumeTouches(
   bus: Pick<Bus, 'consume'>,
-  check: EventSource['check'],
+  check: HookEventSource['check'],
   recordTouched: (touched: readonly Touch[]) => void,
   telemetry: Pick<Telemetry, 'failed'>,
   signal: AbortSignal,
   spacingMs = 0,
 ): Promise<void> {
-  const recordBatch = async (batch: readonly ParsedDelivery[]): Promise<Verdict> => {
+  const recordBatch = async (batch: readonly ParsedDelivery[]): Promise<MessageVerdict> => {
     try {
       const touched = batch.flatMap(listTouches);
       if (touched.length === 0) return DONE;
       const trace = batch.find((parsed) => listTouches(parsed).length > 0)?.delivery.trace;
-      await inSpan('note changes', { kind: 'consumer', traceparent: undefined, ...trace }, async () =>
+      await withSpan('note changes', { kind: 'consumer', traceparent: undefined, ...trace }, async () =>
         recordTouched(touched),
       );
       return DONE;
@@ -186,14 +191,14 @@ export function takeTouches(
     }
   };
   const pull = {
-    maxMessages: touchesConsumer.maxAckPending,
+    maxMessages: affectedMinionsConsumer.maxAckPending,
     maxBytes: 8 * LIMITS.natsPayloadBytes,
     waitMs: WAIT_MS,
     fillMs: 0,
     spacingMs,
   };
   return bus.consume(
-    touchesConsumer,
+    affectedMinionsConsumer,
     {
       pull: () => pull,
       confirm: false,
@@ -212,8 +217,8 @@ export function takeTouches(
  * unreadable.
  */
 function listTouches({ event, fault }: ParsedDelivery): readonly Touch[] {
-  if (event === undefined) return EVERYBODY;
+  if (event === undefined) return ALL_MINIONS;
   return fault === undefined
-    ? touchedBy(event).map((touched) => ({ ...touched, cause: causeOf(event) }))
+    ? listTouchedByEvent(event).map((touched) => ({ ...touched, cause: describeChangeCause(event) }))
     : [];
 }

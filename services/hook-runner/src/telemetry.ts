@@ -1,10 +1,10 @@
 import type { ColonnadeError } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import type { Pause } from './generation/retry-delays.ts';
+import type { GenerationBackoff } from './generation/retry-delays.ts';
 import type { Stopwatch } from './generation/step-times.ts';
 import type { HookEventName } from './run/hook-events.ts';
-import type { HookResult, RunResult, RunWatch } from './run/run-hooks.ts';
+import type { HookResult, RunListener, RunResult } from './run/run-hooks.ts';
 import type { GenerationRecord, MinionRetry } from './store/generation-store.ts';
 
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
@@ -48,7 +48,7 @@ function createHookTelemetry(logger: Logger, metrics: Metrics) {
   };
   return {
     /** Returns the callbacks that log and measure one run. Dispose of them when the run has ended. */
-    watchOf(event: HookEventName, run: string): RunWatch & Disposable {
+    watchOf(event: HookEventName, run: string): RunListener & Disposable {
       const logFields = (hook: string) => ({ event, hook, run });
       let slowHook: string | undefined;
       const endWait = () => {
@@ -170,7 +170,7 @@ function createGenerationTelemetry(logger: Logger, metrics: Metrics) {
         { minions: minions.slice(0, MAX_LOGGED_ITEMS), count: minions.length },
         'policies on disk differ from the database; regenerating them',
       ),
-    generationWaits: (generation: string, { atMostMs, failures }: Pause) =>
+    generationWaits: (generation: string, { atMostMs, failures }: GenerationBackoff) =>
       general.warn(
         { generation, failures, ms: Math.round(atMostMs) },
         'Policy generation will be retried after a delay',

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { OwnVitals } from '@colonnade/contracts';
+import type { ServiceVitals } from '@colonnade/contracts';
 import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import type { HookRunnerConfig } from './config.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './run/hook-events.ts';
@@ -10,7 +10,7 @@ import { listHooks } from './run/list-hooks.ts';
 import { findMisplacedHooks } from './run/misplaced-hooks.ts';
 import { findSkippedHooks } from './run/skipped-hooks.ts';
 
-export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promise<OwnVitals>;
+export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promise<ServiceVitals>;
 
 const MAX_SKIPPED = 20;
 const VETO_EVENTS = new Set<string>(HOOK_EVENT_NAMES.filter((event) => HOOK_EVENTS[event].veto));

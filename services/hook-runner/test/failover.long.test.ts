@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { rm, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { openLink } from '../../../test/faults/link.ts';
+import { openProxyLink } from '../../../test/faults/link.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { PATIENT, prepareHosts } from './hosts.ts';
+import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 test('a standby takes over from a leader that is cut off, and from one that is frozen', {
   timeout: 600_000,
@@ -14,13 +14,13 @@ test('a standby takes over from a leader that is cut off, and from one that is f
   const { dir, salt } = hosts;
   const readLinesStartingWith = async (word: string) =>
     (await hosts.out()).filter((line) => line.startsWith(word));
-  await using link = await openLink(Number(new URL(hosts.bus.nats.url).port));
+  await using link = await openProxyLink(Number(new URL(hosts.bus.nats.url).port));
   const NATS_URL = `nats://127.0.0.1:${link.port}`;
   await hosts.startProcess('a', { HOOKS_FAILOVER: 'first', NATS_URL, HOOKS_GRACE_MS: '600000' });
   const b = await hosts.startProcess('b', { HOOKS_FAILOVER: 'standby' });
   await hosts.untilRoles({ a: 'leader', b: 'standby' });
   await hosts.change();
-  await waitFor('the first refresh', () => new Set(salt.refreshed).size === ids.length, PATIENT);
+  await waitFor('the first refresh', () => new Set(salt.refreshed).size === ids.length, LONG_WAIT);
   const refuse = '! grep -q refused "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"';
   await hosts.hook('policy-generation-node-ready', '10', `echo "ready $RUDDER_NODE_ID" >> $OUT; ${refuse}`);
   salt.isAway = true;
@@ -35,13 +35,13 @@ test('a standby takes over from a leader that is cut off, and from one that is f
     "the cut-off leader's hook ends before the next one starts, and does not run again",
     async () => {
       await hosts.publish('key.activated', '/keys/1', { kid: '1' });
-      await waitFor('the hook', async () => (await readLinesStartingWith('hang')).length > 0, PATIENT);
+      await waitFor('the hook', async () => (await readLinesStartingWith('hang')).length > 0, LONG_WAIT);
       link.stall();
       const cutMs = performance.now();
       await writeFile(`${dir}/out`, '');
       [salt.isAway, salt.refreshed] = [false, []];
       pillars.set('live-1', 'second');
-      await waitFor('the next hook', async () => (await readLinesStartingWith('next')).length > 0, PATIENT);
+      await waitFor('the next hook', async () => (await readLinesStartingWith('next')).length > 0, LONG_WAIT);
       // In production, NATS would have dropped the silent client by now.
       link.cut();
       t.diagnostic(`hooks resumed after ${Math.round(performance.now() - cutMs)} ms`);
@@ -49,7 +49,7 @@ test('a standby takes over from a leader that is cut off, and from one that is f
         [await readLinesStartingWith('hang'), await readLinesStartingWith('next')],
         [[], ['next']],
       );
-      await waitFor('the history', async () => (await hosts.history()).length === 2, PATIENT);
+      await waitFor('the history', async () => (await hosts.history()).length === 2, LONG_WAIT);
       assert.deepEqual(await hosts.history(), ['10 unknown', '20 ok']);
     },
   );
@@ -59,7 +59,7 @@ test('a standby takes over from a leader that is cut off, and from one that is f
     async () => {
       await hosts.untilRoles({ b: 'leader' });
       assert.deepEqual([await hosts.served('served-0'), await hosts.served('served-1')], ['first', 'second']);
-      await waitFor('two refreshes', () => new Set(salt.refreshed).size >= 2, PATIENT);
+      await waitFor('two refreshes', () => new Set(salt.refreshed).size >= 2, LONG_WAIT);
       assert.deepEqual([...new Set(salt.refreshed)].sort(), ['live-1', 'served-1']);
       assert.deepEqual([...new Set(await readLinesStartingWith('ready'))].sort(), [
         'ready live-1',
@@ -73,33 +73,37 @@ test('a standby takes over from a leader that is cut off, and from one that is f
     await hosts.change({ 'served-2': 'second' });
     link.heal();
     await hosts.untilRoles({ a: 'standby', b: 'leader' });
-    await waitFor('its replica', async () => (await hosts.onDisk('a', 'served-2')) === 'second', PATIENT);
+    await waitFor('its replica', async () => (await hosts.onDisk('a', 'served-2')) === 'second', LONG_WAIT);
     assert.equal(await hosts.onDisk('a', 'live-1'), undefined);
   });
 
   await t.test('a frozen leader that resumes stores nothing and serves no old generation', async () => {
     await hosts.publish('key.activated', '/keys/2', { kid: '2' });
-    await waitFor('the hook', async () => (await readLinesStartingWith('hang')).length > 0, PATIENT);
+    await waitFor('the hook', async () => (await readLinesStartingWith('hang')).length > 0, LONG_WAIT);
     process.kill(b.pid, 'SIGSTOP');
     // Only the frozen process receives this request.
-    const waiting = hosts.served('served-3', PATIENT.limitMs).catch((error: Error) => error.message);
+    const waiting = hosts.served('served-3', LONG_WAIT.limitMs).catch((error: Error) => error.message);
     {
       using _thaw = { [Symbol.dispose]: () => void process.kill(b.pid, 'SIGCONT') };
       await rm(`${dir}/pid`);
-      await waitFor('the takeover', async () => (await readLinesStartingWith('next')).length === 2, PATIENT);
+      await waitFor(
+        'the takeover',
+        async () => (await readLinesStartingWith('next')).length === 2,
+        LONG_WAIT,
+      );
       pillars.set('served-3', 'third');
       await hosts.publish('pillar.updated', '/pillars/v', {
         tgt_type: 'root',
         tgt_id: '',
         pillarenv: 'base',
       });
-      await waitFor('its policies', async () => (await hosts.onDisk('a', 'served-3')) === 'third', PATIENT);
+      await waitFor('its policies', async () => (await hosts.onDisk('a', 'served-3')) === 'third', LONG_WAIT);
     }
     assert.equal(await waiting, 'this hook-runner no longer leads');
     await waitFor(
       'the old leader to follow',
       async () => (await hosts.onDisk('b', 'served-3')) === 'third',
-      PATIENT,
+      LONG_WAIT,
     );
     assert.equal(await hosts.served('served-3'), 'third');
     await hosts.untilRoles({ a: 'leader', b: 'standby' });

@@ -2,15 +2,19 @@ import assert from 'node:assert/strict';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { fillDisk, untilBack, untilStoodDown } from '../../../test/support/faulty-host.ts';
-import { skipWithoutMount, smallDisk } from '../../../test/support/small-disk.ts';
+import {
+  fillDisk,
+  waitUntilBackInService,
+  waitUntilOutOfService,
+} from '../../../test/support/faulty-host.ts';
+import { mountSmallDisk, skipWithoutMount } from '../../../test/support/small-disk.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { PATIENT, prepareHosts } from './hosts.ts';
+import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 test('a leader with a full disk hands over to the standby, and no hook runs twice', {
   skip: skipWithoutMount(),
 }, async (t) => {
-  await using disk = await smallDisk(8);
+  await using disk = await mountSmallDisk(8);
   await using hosts = await prepareHosts(new Map([['served-0', 'first']]));
   await hosts.hook('key-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
   const HOOKS_STATE_DIR = path.join(disk.path, 'a');
@@ -21,7 +25,7 @@ test('a leader with a full disk hands over to the standby, and no hook runs twic
   const subjects = ['/keys/1', '/keys/2', '/keys/3'];
   const runHook = async (subject: string) => {
     await hosts.publish('key.activated', subject, { kid: '1' });
-    await waitFor(`the hook of ${subject}`, async () => (await hosts.out()).includes(subject), PATIENT);
+    await waitFor(`the hook of ${subject}`, async () => (await hosts.out()).includes(subject), LONG_WAIT);
   };
   await runHook('/keys/1');
 
@@ -30,12 +34,12 @@ test('a leader with a full disk hands over to the standby, and no hook runs twic
   const filledMs = performance.now();
   await runHook('/keys/2');
   t.diagnostic(`hooks resumed after ${Math.round(performance.now() - filledMs)} ms`);
-  assert.match(await untilStoodDown(a), /disk: cannot write to .* \(ENOSPC\)/u);
+  assert.match(await waitUntilOutOfService(a), /disk: cannot write to .* \(ENOSPC\)/u);
   await hosts.untilRoles({ a: 'unfit', b: 'leader' });
   assert.equal(await hosts.served('served-0'), 'first');
 
   await rm(filler);
-  await untilBack(a);
+  await waitUntilBackInService(a);
   await hosts.untilRoles({ a: 'standby', b: 'leader' });
   await runHook('/keys/3');
   assert.deepEqual(await hosts.out(), subjects);

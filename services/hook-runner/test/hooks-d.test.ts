@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
-import { prepareFolders } from '../src/prepare-folders.ts';
+import { prepareHookFolders } from '../src/prepare-folders.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from '../src/run/hook-events.ts';
 import { DEFAULT_IGNORED_SUFFIXES, listHooks } from '../src/run/list-hooks.ts';
 
@@ -18,7 +18,7 @@ test('there is exactly one folder per event', () => {
 test('runners that start together create each folder once, completely, with no leftovers', async () => {
   await using dir = await tempDir('hooks');
   const hooksDir = path.join(dir.path, 'hooks.d');
-  const created = await Promise.all([1, 2, 3].map(() => prepareFolders(hooksDir)));
+  const created = await Promise.all([1, 2, 3].map(() => prepareHookFolders(hooksDir)));
   assert.deepEqual(created.flat().sort(), [...HOOK_EVENT_NAMES].sort());
   assert.deepEqual(readdirSync(hooksDir).sort(), [...HOOK_EVENT_NAMES].sort());
   for (const name of HOOK_EVENT_NAMES) {
@@ -65,7 +65,7 @@ for (const name of HOOK_EVENT_NAMES) {
 
     test('its README lists exactly its parameters, and its timeouts', async () => {
       await using dir = await tempDir('hooks');
-      await prepareFolders(dir.path);
+      await prepareHookFolders(dir.path);
       const readme = readFileSync(path.join(dir.path, name, 'README.md'), 'utf8');
       for (const [variable, meaning] of Object.entries(parameters)) {
         assert.ok(readme.includes(`| \`${variable}\` | ${meaning} |`), variable);

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { chmod, mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { tempDir } from '../../../test/support/temp.ts';
-import type { Ignored } from '../src/run/list-hooks.ts';
+import type { IgnoredFile } from '../src/run/list-hooks.ts';
 import {
   type HookResult,
   type RunLedger,
@@ -11,7 +11,7 @@ import {
   runHooks,
 } from '../src/run/run-hooks.ts';
 
-export type HookFolder = AsyncDisposable & {
+export type TestHookFolder = AsyncDisposable & {
   path: string;
   /**
    * Adds a shell script, executable by default.
@@ -21,20 +21,20 @@ export type HookFolder = AsyncDisposable & {
   run(
     overrides?: Partial<RunOptions>,
     context?: { ledger?: RunLedger; signal?: AbortSignal },
-  ): Promise<Watched>;
+  ): Promise<ObservedRun>;
 };
 
-export type Watched = RunResult & {
+export type ObservedRun = RunResult & {
   lines: string[];
   slow: string[];
   headFaults: string[];
   unsafe: string[];
-  ignored: readonly Ignored[];
+  ignored: readonly IgnoredFile[];
 };
 
 const TEST_TIMEOUTS = { warnMs: 20_000, killMs: 40_000 };
 
-export async function hookFolder(): Promise<HookFolder> {
+export async function createHookFolder(): Promise<TestHookFolder> {
   const dir = await tempDir('hooks');
   const folder = path.join(dir.path, 'hooks.d');
   await mkdir(folder);
@@ -74,12 +74,12 @@ const noLedger: RunLedger = { known: () => undefined, begun() {}, started() {}, 
 async function runAndObserve(
   options: RunOptions,
   { ledger = noLedger, signal }: { ledger?: RunLedger; signal?: AbortSignal },
-): Promise<Watched> {
+): Promise<ObservedRun> {
   const lines: string[] = [];
   const slow: string[] = [];
   const headerProblems: string[] = [];
   const unsafe: string[] = [];
-  let ignored: readonly Ignored[] = [];
+  let ignored: readonly IgnoredFile[] = [];
   const result = await runHooks(
     options,
     {
@@ -99,7 +99,7 @@ async function runAndObserve(
 }
 
 /** Returns the result of a run that has exactly one hook. */
-export function only(result: RunResult): HookResult {
+export function getOnlyResult(result: RunResult): HookResult {
   const [first] = result.results;
   if (first === undefined || result.results.length !== 1) throw new Error('not exactly one hook was run');
   return first;

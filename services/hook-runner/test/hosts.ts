@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { route } from '@colonnade/bus';
+import { createRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
   decode,
-  estateListTouched,
+  estateListAffected,
   hooksAccepted,
   hooksGenerate,
   hooksGenerations,
@@ -19,12 +19,12 @@ import { startService } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
 import type { RealBusOptions } from '../../../test/support/real-bus.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { policyFolders, readPolicy } from '../src/generation/policy-folders.ts';
-import { prepareFolders } from '../src/prepare-folders.ts';
+import { getPolicyFolders, readPolicy } from '../src/generation/policy-folders.ts';
+import { prepareHookFolders } from '../src/prepare-folders.ts';
 import { prepareRunner } from './support.ts';
 
 /** Long enough for a takeover on a busy machine. */
-export const PATIENT = { limitMs: 120_000, everyMs: 200 };
+export const LONG_WAIT = { limitMs: 120_000, everyMs: 200 };
 
 /**
  * Sets up a real bus for runners that each have their own state folder. The test acts as the estate and the merger:
@@ -39,16 +39,18 @@ export async function prepareHosts(
   const prepared = stack.use(await prepareRunner(busOptions));
   const { api, bus, dir } = prepared;
   await (await bus.as('provisioner')).provisionStreams({ maxHookHistoryBytes: historyBytes });
-  await prepareFolders(prepared.hooksDir);
+  await prepareHookFolders(prepared.hooksDir);
   const merger = await bus.as('pillar-merger');
   const salt = { isAway: false, refreshed: [] as string[] };
   const serviceInfo = { version: '0.0.0', description: 'test' };
   const facts = { master: 'east', hostname: 'h', agent_type: 'salt', roles: [] };
   await api.serve({ name: 'pillar-api', ...serviceInfo }, [
-    route(estateListTouched, async () => ({ minions: [...pillars.keys()].map((id) => ({ ...facts, id })) })),
+    createRoute(estateListAffected, async () => ({
+      minions: [...pillars.keys()].map((id) => ({ ...facts, id })),
+    })),
   ]);
   await merger.serve({ name: 'pillar-merger', ...serviceInfo }, [
-    route(mergerCompile, async ({ minions }) => ({
+    createRoute(mergerCompile, async ({ minions }) => ({
       clock: 1,
       items: minions.map(({ minion_id: id }) => {
         const served = id.startsWith('served') ? { sources: [] } : {};
@@ -58,7 +60,7 @@ export async function prepareHosts(
         };
       }),
     })),
-    route(mergerRefresh, async ({ minions }) => {
+    createRoute(mergerRefresh, async ({ minions }) => {
       if (salt.isAway) throw new ColonnadeError('unavailable', 'Redis is away');
       salt.refreshed.push(...minions);
       return { entry: '1-0' };
@@ -106,15 +108,15 @@ export async function prepareHosts(
           if (roles.sort().join() !== lines.sort().join()) throw new Error(roles.join());
           return true;
         },
-        PATIENT,
+        LONG_WAIT,
       );
     },
     /** Changes pillars and waits for a generation to finish. */
     async change(values: Record<string, string> = {}) {
-      const before = await waitFor('a leader', newestGeneration, PATIENT);
+      const before = await waitFor('a leader', newestGeneration, LONG_WAIT);
       for (const [id, value] of Object.entries(values)) pillars.set(id, value);
       await api.request(hooksGenerate, { all: false }, startCall(30_000));
-      await waitFor('a generation', async () => (await newestGeneration()) !== before, PATIENT);
+      await waitFor('a generation', async () => (await newestGeneration()) !== before, LONG_WAIT);
     },
     /** Returns the value that a master with `serve: generation` would get. */
     async served(id: string, budgetMs = 30_000) {
@@ -126,7 +128,7 @@ export async function prepareHosts(
       return (pillar as { v: string }).v;
     },
     onDisk: async (host: string, id: string) =>
-      (await readPolicy(policyFolders(path.join(dir, host), 'east', id).current))?.v,
+      (await readPolicy(getPolicyFolders(path.join(dir, host), 'east', id).current))?.v,
     /** Returns the finished `key-changed` hooks, oldest first. */
     async history() {
       const { runs } = await api.request(hooksHistory, { limit: 50, event: 'key-changed' }, startCall(5000));

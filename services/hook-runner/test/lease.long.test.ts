@@ -13,10 +13,10 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { POLICY_FILE, policyFolders } from '../src/generation/policy-folders.ts';
-import { readRows } from '../src/lead/copy.ts';
+import { getPolicyFolders, POLICY_FILE } from '../src/generation/policy-folders.ts';
+import { readHistoryRows } from '../src/lead/copy.ts';
 import { claimLease, readLease } from '../src/lead/lease.ts';
-import { PATIENT, prepareHosts } from './hosts.ts';
+import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 const UNREADABLE =
   "no standby can take over, because this minion's accepted policies cannot be read: repair or remove its folder, and restart hook-runner";
@@ -29,7 +29,7 @@ const noise = (bytes: number) => randomBytes(bytes).toString('base64');
 async function fillHistory(hosts: Awaited<ReturnType<typeof prepareHosts>>): Promise<void> {
   await hosts.hook('key-changed', '10', 'head -c 60000 /dev/zero | tr "\\0" x; echo ran >> $OUT');
   for (let i = 1; i <= 20; i++) await hosts.publish('key.activated', `/keys/${i}`, { kid: 'k' });
-  await waitFor('the hooks', async () => (await hosts.out()).length === 20, PATIENT);
+  await waitFor('the hooks', async () => (await hosts.out()).length === 20, LONG_WAIT);
 }
 
 test('NATS rejects single and batched rows from a leader whose lease was taken over', async () => {
@@ -53,7 +53,9 @@ test('NATS rejects single and batched rows from a leader whose lease was taken o
     assert.equal(await claim('third', seq), undefined);
     await assert.rejects(old.write(buildRows(count, 'too late')), /no longer leads/u);
     assert.ok(old.lost.aborted);
-    const stored = (await readRows(bus, 0))?.rows.map(({ payload }) => Buffer.from(payload).toString());
+    const stored = (await readHistoryRows(bus, 0))?.rows.map(({ payload }) =>
+      Buffer.from(payload).toString(),
+    );
     assert.deepEqual(stored, Array(count).fill('in time'));
   }
 });
@@ -70,7 +72,7 @@ test('runners with a copied configuration or state folder do not take over, and 
   await hosts.start(hosts.envOf('clone', { HOOKS_FAILOVER: 'first' }));
   const withoutCopy = await hosts.start(hosts.envOf('bare', { HOOKS_HISTORY_COPY: 'false' }));
   const countStandbyLines = () => hosts.logged('standing by for a runner with another state folder').length;
-  await waitFor('three to stand by', () => countStandbyLines() >= 3, PATIENT);
+  await waitFor('three to stand by', () => countStandbyLines() >= 3, LONG_WAIT);
   await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby', bare: 'standby' });
   await waitFor("the clone's old policies to go", async () => !(await hosts.onDisk('clone', 'served-0')));
   await withoutCopy[Symbol.asyncDispose]();
@@ -85,7 +87,7 @@ test('no standby can lead until the leader has read every accepted policy', asyn
   const alone = await hosts.start(hosts.envOf('a'));
   await hosts.change();
   await alone[Symbol.asyncDispose]();
-  const file = `${policyFolders(`${hosts.dir}/a`, 'east', 'served-0').current}/${POLICY_FILE}`;
+  const file = `${getPolicyFolders(`${hosts.dir}/a`, 'east', 'served-0').current}/${POLICY_FILE}`;
   await rm(file);
   await mkdir(file);
   const first = await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
@@ -98,7 +100,7 @@ test('no standby can lead until the leader has read every accepted policy', asyn
   await first[Symbol.asyncDispose]();
   await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
   await hosts.untilRoles({ a: 'leader', b: 'standby' });
-  await waitFor('its policies', async () => (await hosts.onDisk('b', 'served-0')) === 'first', PATIENT);
+  await waitFor('its policies', async () => (await hosts.onDisk('b', 'served-0')) === 'first', LONG_WAIT);
 });
 
 test('a full copy loses its oldest history, never an accepted policy', async () => {

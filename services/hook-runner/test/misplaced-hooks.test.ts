@@ -6,10 +6,10 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { DEFAULT_IGNORED_SUFFIXES } from '../src/run/list-hooks.ts';
 import { listHookFolders } from '../src/views/list-folders.ts';
 import { createRunnerVitals } from '../src/vitals.ts';
-import { hookFolder } from './hooks-support.ts';
+import { createHookFolder } from './hooks-support.ts';
 
 test('a link to nothing fails an event that hooks can stop, and no other', async () => {
-  await using hooks = await hookFolder();
+  await using hooks = await createHookFolder();
   const runWithLink = async (event: string, name: string) => {
     const folder = path.join(hooks.path, event);
     await mkdir(folder, { recursive: true });
@@ -26,7 +26,7 @@ test('a link to nothing fails an event that hooks can stop, and no other', async
 });
 
 test('a link to nothing in place of a folder fails an event that hooks can stop, and no other', async () => {
-  await using hooks = await hookFolder();
+  await using hooks = await createHookFolder();
   for (const [event, expected] of [
     ['node-post-deletion', 'ok'],
     ['node-pre-deletion', 'error'],

@@ -7,17 +7,20 @@ import { describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import type { RunLedger } from '../src/run/run-hooks.ts';
-import { type HookFolder, hookFolder, isRunning, only } from './hooks-support.ts';
+import { createHookFolder, getOnlyResult, isRunning, type TestHookFolder } from './hooks-support.ts';
 
 const short = { warnMs: 50, killMs: 300 };
 const fixture = path.join(import.meta.dirname, 'fixtures', 'run-folder.ts');
 
-async function waitForPid(hooks: HookFolder, name: string): Promise<number> {
+async function waitForPid(hooks: TestHookFolder, name: string): Promise<number> {
   return await waitFor(name, async () => Number(await readFile(path.join(hooks.path, name), 'utf8')));
 }
 
 /** Blocks the runner until the hook has written these files, so that its timeouts start only afterward. */
-function blockUntilWritten({ path: cwd }: HookFolder, ...names: readonly string[]): { ledger: RunLedger } {
+function blockUntilWritten(
+  { path: cwd }: TestHookFolder,
+  ...names: readonly string[]
+): { ledger: RunLedger } {
   const script = 'for name; do until [ -s "$name" ]; do sleep 0.01; done; done';
   const started = () => void execFileSync('sh', ['-c', script, 'sh', ...names], { cwd, timeout: 30_000 });
   return { ledger: { known: () => undefined, begun() {}, started, ended() {} } };
@@ -25,29 +28,31 @@ function blockUntilWritten({ path: cwd }: HookFolder, ...names: readonly string[
 
 describe('a hook that', { concurrency: 4 }, () => {
   test('hangs triggers a warning, is killed, and stops the run', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'echo begun; echo > ready; sleep 600');
     await hooks.add('20', 'exit 0');
     const run = await hooks.run({ timeouts: short }, blockUntilWritten(hooks, 'ready'));
     assert.equal(run.status, 'error');
     assert.deepEqual(run.slow, ['10']);
     assert.deepEqual(run.notRun, ['20']);
-    const { status, reason, signal, stdout } = only(run);
+    const { status, reason, signal, stdout } = getOnlyResult(run);
     assert.deepEqual([status, reason, signal], ['killed', 'killed after 300 ms', 'SIGTERM']);
     assert.equal(stdout, 'begun\n');
   });
 
   test('ignores TERM gets KILL, and so do its children', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', `trap '' TERM; sleep 600 & echo $! > child; while :; do sleep 600; done`);
-    const { status, signal } = only(await hooks.run({ timeouts: short }, blockUntilWritten(hooks, 'child')));
+    const { status, signal } = getOnlyResult(
+      await hooks.run({ timeouts: short }, blockUntilWritten(hooks, 'child')),
+    );
     assert.deepEqual([status, signal], ['killed', 'SIGKILL']);
     const child = await waitForPid(hooks, 'child');
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
   });
 
   test('cannot be recorded as running is terminated, along with its children', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'sleep 600');
     let pid = 0;
     const ledger: RunLedger = {
@@ -65,7 +70,7 @@ describe('a hook that', { concurrency: 4 }, () => {
   });
 
   test('exits on TERM while its child does not has its group killed after the grace period', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add(
       '10',
       `(trap '' TERM; echo ready > ready; while :; do sleep 600; done) & echo $! > child; wait`,
@@ -75,24 +80,24 @@ describe('a hook that', { concurrency: 4 }, () => {
       blockUntilWritten(hooks, 'ready', 'child'),
     );
     const child = await waitForPid(hooks, 'child');
-    assert.equal(only(await run).signal, 'SIGTERM');
+    assert.equal(getOnlyResult(await run).signal, 'SIGTERM');
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
   });
 
   test('cleans up on TERM gets time to finish', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add(
       '10',
       `trap 'sleep 0.2; echo cleaned; exit 7' TERM; (echo > ready; exec sleep 600) & wait`,
     );
-    const { status, code, stdout } = only(
+    const { status, code, stdout } = getOnlyResult(
       await hooks.run({ timeouts: short, graceMs: 20_000 }, blockUntilWritten(hooks, 'ready')),
     );
     assert.deepEqual([status, code, stdout], ['killed', 7, 'cleaned\n']);
   });
 
   test('forks and exits does not block the run, even though its child keeps the pipes open', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'echo before; sleep 600 & echo $! > child; exit 33');
     await hooks.add('20', 'echo after');
     const run = await hooks.run();
@@ -110,18 +115,18 @@ describe('a hook that', { concurrency: 4 }, () => {
   });
 
   test('leaves a child that floods the pipes does not block the run', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'yes & echo $! > child; exit 0');
-    assert.equal(only(await hooks.run({ captureBytes: 1024 })).status, 'ok');
+    assert.equal(getOnlyResult(await hooks.run({ captureBytes: 1024 })).status, 'ok');
     const child = await waitForPid(hooks, 'child');
     await waitFor('the child to be gone, as nobody reads', async () => !(await isRunning(child)));
   });
 
   test('floods both streams is read to the end, but only part of its output is kept', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'head -c 3000000 /dev/zero | tr "\\0" x; head -c 2000000 /dev/zero >&2; exit 5');
     const run = await hooks.run({ captureBytes: 10_000 });
-    const { code, stdout, stderr, droppedBytes } = only(run);
+    const { code, stdout, stderr, droppedBytes } = getOnlyResult(run);
     const getKeptLength = (text: string) => text.replace(/\n\[\d+ bytes are left out\]\n/u, '').length;
     assert.deepEqual([code, getKeptLength(stdout), getKeptLength(stderr)], [5, 10_000, 10_000]);
     assert.equal(droppedBytes, 5_000_000 - 20_000);
@@ -129,25 +134,25 @@ describe('a hook that', { concurrency: 4 }, () => {
   });
 
   test('exits right after writing has all of its output captured', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'head -c 60000 /dev/zero | tr "\\0" x');
-    assert.equal(only(await hooks.run()).stdout.length, 60_000);
+    assert.equal(getOnlyResult(await hooks.run()).stdout.length, 60_000);
   });
 
   test('reads stdin gets EOF', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'if read line; then exit 1; fi; exit 0');
-    assert.equal(only(await hooks.run()).status, 'ok');
+    assert.equal(getOnlyResult(await hooks.run()).status, 'ok');
   });
 
   test('deletes itself still counts as having run', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'rm -- "$0"; exit 34');
-    assert.deepEqual([only(await hooks.run()).code, (await hooks.run()).results.length], [34, 0]);
+    assert.deepEqual([getOnlyResult(await hooks.run()).code, (await hooks.run()).results.length], [34, 0]);
   });
 
   test('deletes, disables or replaces the next hook affects the current run', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'rm 20; exit 0');
     await hooks.add('20', 'exit 0');
     const gone = await hooks.run();
@@ -163,10 +168,10 @@ describe('a hook that', { concurrency: 4 }, () => {
   });
 
   test('has a missing or invalid interpreter is an error', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     const runBadScript = async (text: string) => {
       writeFileSync(await hooks.add('10', ''), text);
-      return only(await hooks.run());
+      return getOnlyResult(await hooks.run());
     };
     assert.match((await runBadScript('#!/no/such/sh\nexit 0\n')).reason, /interpreter.*\(ENOENT\)$/u);
     assert.match((await runBadScript('#!/\nexit 0\n')).reason, /\(EACCES\)$/u);
@@ -179,15 +184,15 @@ describe('a hook that', { concurrency: 4 }, () => {
   });
 
   test('names no interpreter is run by the shell, as execvp does', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     writeFileSync(await hooks.add('10', ''), 'exit 37\n');
-    assert.equal(only(await hooks.run()).code, 37);
+    assert.equal(getOnlyResult(await hooks.run()).code, 37);
     writeFileSync(await hooks.add('10', ''), '');
-    assert.equal(only(await hooks.run()).code, 0);
+    assert.equal(getOnlyResult(await hooks.run()).code, 0);
   });
 
   test('is still being written fails to start', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     const file = path.join(hooks.path, '10');
     await copyFile('/bin/true', file);
     await chmod(file, 0o755);
@@ -197,14 +202,14 @@ describe('a hook that', { concurrency: 4 }, () => {
         'the writer',
         () => new Promise((resolve) => writer.stdout?.once('data', () => resolve(true))),
       );
-      assert.match(only(await hooks.run()).reason, /being written \(ETXTBSY\)$/u);
+      assert.match(getOnlyResult(await hooks.run()).reason, /being written \(ETXTBSY\)$/u);
     } finally {
       writer.kill('SIGKILL');
     }
   });
 
   test('is a symlink loop, a folder, a pipe or a socket is ignored', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await symlink('20', path.join(hooks.path, '10'));
     await symlink('10', path.join(hooks.path, '20'));
     execFileSync('mkdir', [path.join(hooks.path, '30')]);
@@ -229,39 +234,42 @@ describe('a hook that', { concurrency: 4 }, () => {
   ];
   for (const name of names) {
     test(`is called ${JSON.stringify(name)} runs like any other`, async () => {
-      await using hooks = await hookFolder();
+      await using hooks = await createHookFolder();
       await hooks.add(name, 'echo "$0"; exit 35');
-      const { hook, code, stdout } = only(await hooks.run());
+      const { hook, code, stdout } = getOnlyResult(await hooks.run());
       assert.deepEqual([hook, code, stdout], [name, 35, `${hooks.path}/${name}\n`]);
     });
   }
 
   test('has a non-UTF-8 name is an error, rather than being skipped', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     const file = Buffer.concat([Buffer.from(`${hooks.path}/`), Buffer.from([0xff, 0x31])]);
     await writeFile(file, '#!/bin/sh\nexit 0\n');
     await chmod(file, 0o755);
-    const { status, reason } = only(await hooks.run());
+    const { status, reason } = getOnlyResult(await hooks.run());
     assert.deepEqual([status, reason], ['error', 'could not be started: its name is not UTF-8']);
   });
 
   test('kills its own group is reported as ended by that signal', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'kill -TERM 0; sleep 600');
-    assert.equal(only(await hooks.run()).reason, 'ended by SIGTERM');
+    assert.equal(getOnlyResult(await hooks.run()).reason, 'ended by SIGTERM');
   });
 
   test('gets an oversized environment fails to start', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'exit 0');
     const parameters = Object.fromEntries(
       Array.from({ length: 64 }, (_, i) => [`X${i}`, 'x'.repeat(130_000)]),
     );
-    assert.match(only(await hooks.run({ parameters })).reason, /environment is too large \(E2BIG\)$/u);
+    assert.match(
+      getOnlyResult(await hooks.run({ parameters })).reason,
+      /environment is too large \(E2BIG\)$/u,
+    );
   });
 
   test('is running when the runner stops is terminated and marked as unknown', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'echo $$ > pid; sleep 600');
     await hooks.add('20', 'exit 0');
     const stop = new AbortController();
@@ -277,7 +285,7 @@ describe('a hook that', { concurrency: 4 }, () => {
 describe('as a non-root user', {
   skip: process.getuid?.() !== 0 && 'needs root, to be another',
 }, () => {
-  const run = async (hooks: HookFolder) => {
+  const run = async (hooks: TestHookFolder) => {
     await chmod(path.dirname(hooks.path), 0o755);
     const { stdout } = await promisify(execFile)(process.execPath, [fixture, hooks.path, '65534']);
     return JSON.parse(stdout) as {
@@ -288,7 +296,7 @@ describe('as a non-root user', {
   };
 
   test('an executable but unreadable binary runs, while such a script is an error', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await copyFile('/bin/true', path.join(hooks.path, '10'));
     await chmod(path.join(hooks.path, '10'), 0o711);
     await hooks.add('20', 'exit 0', 0o711);
@@ -298,13 +306,13 @@ describe('as a non-root user', {
   });
 
   test('a file that only other users can execute is ignored', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'exit 1', 0o700);
     assert.deepEqual(await run(hooks), { status: 'ok', results: [], notRun: [] });
   });
 
   test('an unreadable folder is an error, rather than being treated as empty', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'exit 0');
     await chmod(hooks.path, 0o711);
     assert.equal((await stat(hooks.path)).mode & 0o777, 0o711);

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
-import { hookFolder, only } from './hooks-support.ts';
+import { createHookFolder, getOnlyResult } from './hooks-support.ts';
 
 describe('running hooks', { concurrency: 4 }, () => {
   test('runs them one at a time, in byte order of their names', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     const names = ['a', 'B', '10', '9', 'é', 'Z', '_', '~x', '𝄞', '～'];
     for (const name of names) await hooks.add(name, `echo begin; sleep 0.01; echo end`);
     const { status, results, lines } = await hooks.run();
@@ -23,7 +23,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('warns about a world-writable hook', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('closed', 'true');
     await hooks.add('open', 'true', 0o777);
     const { status, unsafe } = await hooks.run();
@@ -40,7 +40,7 @@ describe('running hooks', { concurrency: 4 }, () => {
     [255, 'error', 1],
   ] as const) {
     test(`exit code ${code} gives ${status}, and ${ran} of two hooks run`, async () => {
-      await using hooks = await hookFolder();
+      await using hooks = await createHookFolder();
       await hooks.add('10', `exit ${code}`);
       await hooks.add('20', 'exit 0');
       const run = await hooks.run();
@@ -52,7 +52,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   }
 
   test('a signal is an error', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'kill -SEGV $$');
     const { status, results } = await hooks.run();
     assert.equal(status, 'error');
@@ -60,7 +60,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('runs only executables, follows symlinks, and reports what it ignored', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     const file = await hooks.add('10-run', 'echo $0');
     await hooks.add('20-not-executable', 'echo no', 0o644);
     await hooks.add('30-off.Disabled', 'echo no');
@@ -81,7 +81,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('a missing folder has no hooks, but a file in its place is an error', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     assert.equal((await hooks.run({ folder: path.join(hooks.path, 'absent') })).status, 'ok');
     const file = await hooks.add('10', 'exit 0');
     const run = await hooks.run({ folder: file });
@@ -90,7 +90,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('hooks run in their folder with empty stdin, no arguments and a clean environment', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'pwd; cat; echo "$#"; env | grep -v ^_= | LC_ALL=C sort');
     const { lines } = await hooks.run({
       parameters: { RUDDER_NODE_ID: 'web 1', RUDDER_NODE_IPS: '' },
@@ -114,7 +114,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('a parameter that cannot be an environment variable stops the run before the first hook', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'exit 0');
     const run = await hooks.run({ parameters: { RUDDER_X: 'a\0b' } });
     assert.deepEqual([run.status, run.results.length], ['error', 0]);
@@ -122,7 +122,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('splits both streams into lines, handling CRLF, a missing final newline and invalid UTF-8', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', String.raw`printf 'one\r\n\ntwo'; printf 'bad \377 byte\n' >&2`);
     const { lines, results } = await hooks.run();
     assert.deepEqual(
@@ -137,7 +137,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('timeouts in the header override the defaults, and invalid ones are reported', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', '# HOOK_WARN_TIMEOUT = 1 ms\n# HOOK_KILL_TIMEOUT = soon\nsleep 2');
     const { status, slow, headFaults, results } = await hooks.run();
     assert.equal(status, 'ok');
@@ -147,7 +147,7 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('a hook can read files written by an earlier one', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'echo 42 > answer');
     await hooks.add('20', 'cat answer');
     assert.deepEqual((await hooks.run()).lines, ['20 stdout: 42']);
@@ -155,15 +155,15 @@ describe('running hooks', { concurrency: 4 }, () => {
   });
 
   test('runs a hundred hooks', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     for (let i = 0; i < 100; i++) await hooks.add(String(i).padStart(3, '0'), 'exit 0');
     assert.equal((await hooks.run()).results.length, 100);
   });
 
   test('returns the full result of a hook', async () => {
-    await using hooks = await hookFolder();
+    await using hooks = await createHookFolder();
     await hooks.add('10', 'exit 0');
-    const { durationMs, ...rest } = only(await hooks.run());
+    const { durationMs, ...rest } = getOnlyResult(await hooks.run());
     assert.ok(durationMs > 0);
     assert.deepEqual(rest, {
       hook: '10',

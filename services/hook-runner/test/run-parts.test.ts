@@ -5,11 +5,11 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { findOnPath } from '@colonnade/embedded/servers';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
-import { type HookFolder, hookFolder } from './hooks-support.ts';
+import { createHookFolder, type TestHookFolder } from './hooks-support.ts';
 
-const FOLDERS = generatedCases(150, 40);
+const FOLDERS = getCaseCount(150, 40);
 
 const skip =
   findOnPath('run-parts', process.env).length === 0 && 'no run-parts on the PATH (Debian: debianutils)';
@@ -39,7 +39,7 @@ const entries: fc.Arbitrary<Entry[]> = fc.uniqueArray(
   { selector: ({ name }) => name, maxLength: 8 },
 );
 
-async function createEntry(hooks: HookFolder, { name, kind, code }: Entry): Promise<void> {
+async function createEntry(hooks: TestHookFolder, { name, kind, code }: Entry): Promise<void> {
   const file = path.join(hooks.path, name);
   if (kind === 'folder') return void (await mkdir(file));
   const outside = path.join(path.dirname(hooks.path), `target of ${name}`);
@@ -71,7 +71,7 @@ test('for any folder, runs the same hooks in the same order as run-parts, and st
   const counts = { stopped: 0, ran: 0 };
   await fc.assert(
     fc.asyncProperty(entries, async (folder) => {
-      await using hooks = await hookFolder();
+      await using hooks = await createHookFolder();
       for (const entry of folder) await createEntry(hooks, entry);
       const [expected, actual] = await Promise.all([runParts(hooks.path), hooks.run()]);
       assert.deepEqual(

@@ -3,7 +3,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import {
-  buildOwnEvent,
+  buildSystemEvent,
   encode,
   eventSubject,
   type HookRun,
@@ -207,7 +207,7 @@ describe('a runner', () => {
     const publishAsKms = async (type: 'minion.deleted' | 'key.rotated', id: string) => {
       const attributes = { source: KEYS_SOURCE, subject: '/keys/pillars', incarnation: '1', id };
       const data = { master: 'east', id: 'web-1', collections: [], registered_by: 'ann' };
-      const event = buildOwnEvent({ ...attributes, type, data });
+      const event = buildSystemEvent({ ...attributes, type, data });
       const payload = encode(zCloudEvent, event);
       await kms.publishDurable({ subject: eventSubject('key.rotated'), msgId: id, payload }, startCall(5000));
     };

@@ -3,11 +3,11 @@ import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { hookRunnerSubject, hooksHistory, serviceHooksConsumer, startCall } from '@colonnade/contracts';
-import { openLink } from '../../../test/faults/link.ts';
+import { openProxyLink } from '../../../test/faults/link.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { processBirth } from '../src/run/process.ts';
-import { PATIENT, prepareHosts } from './hosts.ts';
+import { readProcessStartTime } from '../src/run/process.ts';
+import { LONG_WAIT, prepareHosts } from './hosts.ts';
 
 const LONG = { timeout: 600_000 };
 
@@ -38,7 +38,7 @@ while [ -e ${hold} ]; do sleep 0.2; done
       sent.push(await hosts.publishOfService('shop', type, {}, `/${i % 10}`));
   };
   const waitForLog = (host: string, text: string, count = 1) =>
-    waitFor(text, async () => (await hosts.logOf(host)).split(text).length > count, PATIENT);
+    waitFor(text, async () => (await hosts.logOf(host)).split(text).length > count, LONG_WAIT);
   const readRuns = async () =>
     (await hosts.api.request(hooksHistory, { limit: 100, event: 'external-event' }, startCall(5000))).runs;
   return {
@@ -62,18 +62,18 @@ while [ -e ${hold} ]; do sleep 0.2; done
       const before = (await readStarts()).length;
       await writeFile(hold, '');
       await send(count);
-      await waitFor('held hooks', async () => (await readStarts()).length >= before + running, PATIENT);
+      await waitFor('held hooks', async () => (await readStarts()).length >= before + running, LONG_WAIT);
       return (await readStarts()).slice(before);
     },
     release: () => rm(hold),
     /** Checks that each event's hook started once and in order, and returns the results that are not `ok`. */
     async finish() {
       const isDone = async () => (await hosts.api.consumerState(serviceHooksConsumer)).waiting === 0;
-      await waitFor('every event', isDone, PATIENT);
+      await waitFor('every event', isDone, LONG_WAIT);
       const bySubject = (events: typeof sent) =>
         events.toSorted((a, b) => a.subject.localeCompare(b.subject)).map(({ id }) => id);
       assert.deepEqual(bySubject(await readStarts()), bySubject(sent));
-      const results = (await waitFor('the history', readRuns, PATIENT)).flatMap((run) => run.results);
+      const results = (await waitFor('the history', readRuns, LONG_WAIT)).flatMap((run) => run.results);
       assert.equal(results.length, sent.length);
       return results.map(({ status }) => status).filter((status) => status !== 'ok');
     },
@@ -102,7 +102,11 @@ test(
     assert.deepEqual(new Set((await runners.linesOf('generation')).flat()), new Set('a'));
     process.kill(a.pid, 'SIGKILL');
     await runners.send(10);
-    await waitFor('its hooks to be ended', () => onStandby.every(({ pid }) => !processBirth(pid)), PATIENT);
+    await waitFor(
+      'its hooks to be ended',
+      () => onStandby.every(({ pid }) => !readProcessStartTime(pid)),
+      LONG_WAIT,
+    );
     await runners.release();
     assert.deepEqual(await runners.finish(), Array(6).fill('unknown'));
     await runners.change({ web: 'second' });
@@ -126,7 +130,7 @@ test('a standby runs only a hook that is identical, and the leader retries its f
   await waitFor(
     'every hook',
     async () => new Set((await runners.starts()).map(({ id }) => id)).size === 7,
-    PATIENT,
+    LONG_WAIT,
   );
   assert.equal((await runners.starts()).filter(({ host }) => host === 'b').length, 1);
   await runners.untilLogged('b', "differs from the leader's");
@@ -168,7 +172,7 @@ soakTest('with older NATS permissions, the leader runs every hook until they are
 
 soakTest('a standby that is cut off ends its hooks before the leader moves on', async () => {
   await using runners = await prepareRunners();
-  await using link = await openLink(Number(new URL(runners.bus.nats.url).port));
+  await using link = await openProxyLink(Number(new URL(runners.bus.nats.url).port));
   await runners.startRunner('a');
   await runners.startRunner('b', { NATS_URL: `nats://127.0.0.1:${link.port}` });
   await runners.untilStandbys(1);
@@ -176,7 +180,7 @@ soakTest('a standby that is cut off ends its hooks before the leader moves on', 
   link.stall();
   await runners.untilLogged('a', 'stopped responding');
   assert.deepEqual(
-    onStandby.map(({ pid }) => processBirth(pid)),
+    onStandby.map(({ pid }) => readProcessStartTime(pid)),
     [undefined, undefined],
   );
   link.heal();
@@ -192,7 +196,7 @@ for (const host of ['a', 'b'] as const) {
     const onStandby = (await runners.hold(20, 4)).filter((start) => start.host === 'b');
     await started[host][Symbol.asyncDispose]();
     assert.deepEqual(
-      onStandby.map(({ pid }) => processBirth(pid)),
+      onStandby.map(({ pid }) => readProcessStartTime(pid)),
       [undefined, undefined],
     );
     await runners.release();

@@ -4,31 +4,31 @@ import { storeSettings, withStoreUrl } from '@colonnade/estate-store/settings';
 import { OIDC_ALGORITHMS } from '@colonnade/identity';
 import {
   busSettings,
-  type ConfigOf,
+  commaSeparated,
   compatibilitySettings,
   filePath,
-  listOf,
+  type InferConfig,
   logSettings,
   milliseconds,
   networkAddress,
   oneOf,
   optionalSetting,
-  type Parse,
   plainText,
   portNumber,
   readConfig,
+  type SettingParser,
   seconds,
   setting,
   trueOrFalse,
-  urlOf,
+  urlWithProtocol,
   wholeNumber,
-  withRule,
+  withValidation,
 } from '@colonnade/service-kit';
 import { DELETION_HOOKS } from './minions/lifecycle.ts';
 import { exchangeSettings } from './subscriptions/settings.ts';
 
 /** @returns the comma-separated list that Fastify expects */
-const proxyList: Parse<string> = (text) => listOf(networkAddress, { min: 1 })(text).join(',');
+const proxyList: SettingParser<string> = (text) => commaSeparated(networkAddress, { min: 1 })(text).join(',');
 
 /** The settings of pillar-api, from which docs/reference/settings.md is generated. */
 export const settings = {
@@ -65,7 +65,7 @@ export const settings = {
   }),
   bridgePublicKey: optionalSetting(
     'BRIDGE_PUBLIC_KEY',
-    withRule(
+    withValidation(
       plainText,
       isBridgeKey,
       'is not a public key; use the value that "colonnade bridge-key FILE" prints',
@@ -82,13 +82,13 @@ export const settings = {
   oidcClientSecretFile: optionalSetting('OIDC_CLIENT_SECRET_FILE', filePath, {
     help: 'File (0600) with the secret for `client_id` in `SIGN_IN_FILE`. Leave it unset for a public client',
   }),
-  oidcIssuer: optionalSetting('OIDC_ISSUER', urlOf('https:', 'http:'), {
+  oidcIssuer: optionalSetting('OIDC_ISSUER', urlWithProtocol('https:', 'http:'), {
     help: 'OpenID Connect issuer whose tokens are accepted, exactly as it appears in `iss`',
   }),
   oidcAudience: optionalSetting('OIDC_AUDIENCE', plainText, {
     help: 'Audience (`aud`) that OpenID Connect tokens must have',
   }),
-  oidcAlgorithms: setting('OIDC_ALGORITHMS', listOf(oneOf(OIDC_ALGORITHMS), { min: 1 }), {
+  oidcAlgorithms: setting('OIDC_ALGORITHMS', commaSeparated(oneOf(OIDC_ALGORITHMS), { min: 1 }), {
     default: 'RS256,PS256,ES256,EdDSA',
     help: 'Accepted signature algorithms, separated by commas',
   }),
@@ -195,7 +195,7 @@ export const settings = {
   ...logSettings,
 };
 
-export type PillarApiConfig = ConfigOf<typeof settings>;
+export type PillarApiConfig = InferConfig<typeof settings>;
 
 /** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readPillarApiConfig(env: Readonly<Record<string, string | undefined>>): PillarApiConfig {

@@ -1,8 +1,10 @@
-import type { Finding } from '@colonnade/contracts';
+import type { HealthFinding } from '@colonnade/contracts';
 import type { Metrics } from '@colonnade/service-kit';
 
 /** @returns a function that replaces the health metrics with the latest findings */
-export function createHealthTelemetry(metrics: Metrics): (findings: readonly Finding<string>[]) => void {
+export function createHealthTelemetry(
+  metrics: Metrics,
+): (findings: readonly HealthFinding<string>[]) => void {
   const labels = ['check', 'about'] as const;
   const problems = metrics.gauge(
     'health_problem',

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateSnapshot } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { createFeed } from './estate/live-feed/feed.ts';
-import { estateJobs, type JobParts, leasesOf } from './jobs.ts';
+import { createChangeFeed } from './estate/live-feed/feed.ts';
+import { defineLeases, estateJobs, type JobDeps } from './jobs.ts';
 
 test('the leases keep the names that earlier versions use', () => {
-  const leases = leasesOf({} as JobParts['store'], { relayLeaseMs: 1 });
+  const leases = defineLeases({} as JobDeps['store'], { relayLeaseMs: 1 });
   assert.deepEqual(
     Object.values(leases).map(({ name }) => name),
     [
@@ -24,7 +24,7 @@ test('the leases keep the names that earlier versions use', () => {
 test('listeners are notified of a write that arrives during a poll, without waiting for the next one', async () => {
   let tick = 1;
   let onSnapshot = () => {};
-  const changes = createFeed({
+  const changes = createChangeFeed({
     async snapshot() {
       const clock = { incarnation: 'life', tick };
       onSnapshot();
@@ -38,7 +38,7 @@ test('listeners are notified of a write that arrives during a poll, without wait
     changes,
     events: {},
   };
-  await using job = startJob(estateJobs(deps as unknown as JobParts).streamChanges);
+  await using job = startJob(estateJobs(deps as unknown as JobDeps).streamChanges);
   await job.idle();
   const write = () => {
     tick += 1;

@@ -6,33 +6,38 @@ import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
-import { closeExpired } from './approvals/upkeep.ts';
+import { closeExpiredProposals } from './approvals/upkeep.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
 import type { Estate } from './estate/estate.ts';
-import type { Changes } from './estate/live-feed/changes.ts';
-import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
+import type { ChangeStreams } from './estate/live-feed/changes.ts';
+import { measureOutbox, type OutboxRelay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
 import { deleteExpired } from './expiry/delete-expired.ts';
-import { type FindExpired, findOldPending, findOldTasks, findOldTokens } from './expiry/find-expired.ts';
-import type { Generator } from './generated/generator.ts';
-import type { Examine } from './health/examine.ts';
-import { measureTokenEnds } from './health/token-ends.ts';
+import {
+  type FindExpired,
+  findOldPendingMinions,
+  findOldTasks,
+  findOldTokens,
+} from './expiry/find-expired.ts';
+import type { ValueGenerator } from './generated/generator.ts';
+import type { HealthExaminer } from './health/examine.ts';
+import { updateTokenExpiryMetric } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
 import type { MembershipRepair } from './minions/membership/repair.ts';
 import type { StateEvidence } from './minions/states/evidence.ts';
-import type { Rewrap } from './secrets/rewrap/worker.ts';
-import type { Room } from './service-events/room.ts';
-import type { DeliveryParts } from './subscriptions/deliver.ts';
+import type { RewrapWorker } from './secrets/rewrap/worker.ts';
+import type { StreamCapacity } from './service-events/room.ts';
+import type { DeliveryDeps } from './subscriptions/deliver.ts';
 import type { Subscriptions } from './subscriptions/exchange.ts';
-import { shareLease } from './subscriptions/groups.ts';
-import { deliverEvents, reportDelivery } from './subscriptions/jobs.ts';
+import { toSharedLease } from './subscriptions/groups.ts';
+import { createFailureReporters, deliverEvents } from './subscriptions/jobs.ts';
 import type { TaskStates } from './tasks/task-states.ts';
-import type { Events } from './telemetry.ts';
+import type { Telemetry } from './telemetry.ts';
 
 /** The leases kept in the store. Their names must not change, because two versions share them during an upgrade. */
-export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiConfig, 'relayLeaseMs'>) {
+export function defineLeases(store: EstateStore, { relayLeaseMs }: Pick<PillarApiConfig, 'relayLeaseMs'>) {
   return {
     relay: { store, name: 'outbox-relay', ttlMs: relayLeaseMs },
     retention: { store, name: 'history-retention', ttlMs: 30_000 },
@@ -52,32 +57,32 @@ export function declineLeases(store: EstateStore, shouldDecline: () => boolean):
   };
 }
 
-export type JobParts = {
+export type JobDeps = {
   config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs' | 'apiRole'>;
   store: EstateStore;
   estate: Estate;
   dateGuard: DateGuard;
   memberships: MembershipRepair;
-  relay: Relay;
+  relay: OutboxRelay;
   taskStates: TaskStates;
-  changes: Changes;
+  changes: ChangeStreams;
   retention: HistoryRetention;
-  rewrap: Rewrap;
-  generator: Generator;
+  rewrap: RewrapWorker;
+  generator: ValueGenerator;
   subscriptions: Subscriptions;
-  room: Room;
+  room: StreamCapacity;
   denials: DenialLimit;
   auditor: Auditor;
-  examine: Examine;
+  examine: HealthExaminer;
   evidence: StateEvidence;
-  events: Events;
+  events: Telemetry;
   wakeDelivery(): void;
   /** Resolves to true when there is nothing left to do. */
   registerNewAdmin(): Promise<boolean>;
   recordRetired(): Promise<void>;
 };
 
-type PickDeps<Name extends keyof JobParts> = Pick<JobParts, Name>;
+type PickDeps<Name extends keyof JobDeps> = Pick<JobDeps, Name>;
 
 export type JobName =
   | keyof ReturnType<typeof estateJobs>
@@ -94,7 +99,7 @@ export function estateJobs(
   >,
 ) {
   const { config, store, relay, taskStates, changes, events } = deps;
-  const leases = leasesOf(store, config);
+  const leases = defineLeases(store, config);
   return {
     // Woken by each write. The relay holds `leases.relay` between rounds, and uses it as a fence when it drops events
     // from the outbox.
@@ -150,7 +155,7 @@ export function upkeepJobs(
   deps: PickDeps<'config' | 'store' | 'retention' | 'rewrap' | 'events' | 'estate' | 'dateGuard'>,
 ) {
   const { config, store, retention, rewrap, events } = deps;
-  const leases = leasesOf(store, config);
+  const leases = defineLeases(store, config);
   return {
     trimHistory: {
       everyMs: retention.everyMs,
@@ -179,7 +184,7 @@ export function upkeepJobs(
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.proposals,
-      run: () => closeExpired(deps.estate, deps.dateGuard),
+      run: () => closeExpiredProposals(deps.estate, deps.dateGuard),
       logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
     },
     sweepImports: {
@@ -209,7 +214,7 @@ export function expiryJobs(
   return {
     deleteOldTasks: createExpiryJob(config.tasksKeepDays, findOldTasks),
     deleteOldTokens: createExpiryJob(config.tokensKeepDays, findOldTokens),
-    deleteOldPendingMinions: createExpiryJob(config.pendingMinionsKeepDays, findOldPending),
+    deleteOldPendingMinions: createExpiryJob(config.pendingMinionsKeepDays, findOldPendingMinions),
   } satisfies JobTable;
 }
 
@@ -241,7 +246,7 @@ export function healthJobs(deps: PickDeps<'store' | 'events' | 'examine' | 'evid
   return {
     measureTokenEnds: {
       everyMs: 300_000,
-      run: () => measureTokenEnds(store, events),
+      run: () => updateTokenExpiryMetric(store, events),
       logFailure: (error) => events.jobFailed('measureTokenEnds', error),
     },
     // Waits before the first run, because the other services may still be starting.
@@ -267,7 +272,7 @@ export function eventJobs(
   deps: PickDeps<'config' | 'store' | 'subscriptions' | 'events' | 'room' | 'wakeDelivery'>,
 ) {
   const { config, store, subscriptions, events } = deps;
-  const leases = leasesOf(store, config);
+  const leases = defineLeases(store, config);
   return {
     // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
     makeRoom: {
@@ -279,7 +284,7 @@ export function eventJobs(
     // Runs until it has succeeded once. After that, the client reconnects by itself.
     connectExchange: {
       run: () => subscriptions.connect().then(deps.wakeDelivery),
-      ...reportDelivery(events.delivery),
+      ...createFailureReporters(events.delivery),
     },
     // Lets the other instances notice a lost host, and disconnects those that have gone silent.
     exchangeHeartbeat: {
@@ -291,12 +296,12 @@ export function eventJobs(
     deliverEvents: {
       everyMs: 1000,
       when: () => config.apiRole !== 'api' && subscriptions.deliveryParts() !== undefined,
-      lease: shareLease(leases.delivery),
+      lease: toSharedLease(leases.delivery),
       run: ({ signal }) =>
         subscriptions.closeAfter(
-          deliverEvents(subscriptions.deliveryParts() as DeliveryParts, leases.delivery, signal),
+          deliverEvents(subscriptions.deliveryParts() as DeliveryDeps, leases.delivery, signal),
         ),
-      ...reportDelivery(events.delivery),
+      ...createFailureReporters(events.delivery),
     },
   } satisfies JobTable;
 }

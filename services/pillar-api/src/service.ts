@@ -1,9 +1,9 @@
-import type { Logger, Running } from '@colonnade/service-kit';
+import type { Logger, RunningService } from '@colonnade/service-kit';
 import type { PillarApiConfig } from './config.ts';
-import { addApi } from './features/api.ts';
-import { openBase } from './features/base.ts';
+import { addApiFeature } from './features/api.ts';
+import { openBaseContext } from './features/base.ts';
 import { serveBus } from './features/bus.ts';
-import { addEvents } from './features/events.ts';
+import { addEventsFeature } from './features/events.ts';
 import { addDenialLimit, serveHttp } from './features/http.ts';
 
 /**
@@ -13,11 +13,11 @@ import { addDenialLimit, serveHttp } from './features/http.ts';
 export async function createPillarApi(
   config: PillarApiConfig,
   logger: Logger,
-): Promise<Running & { url: string }> {
+): Promise<RunningService & { url: string }> {
   await using stack = new AsyncDisposableStack();
-  const base = await openBase(stack, config, logger);
-  const events = addEvents(base);
-  const api = config.apiRole === 'events' ? undefined : addApi(base, events);
+  const base = await openBaseContext(stack, config, logger);
+  const events = addEventsFeature(base);
+  const api = config.apiRole === 'events' ? undefined : addApiFeature(base, events);
   const denials = addDenialLimit(base);
   stack.use(base.jobs.start());
   await serveBus(base, api);

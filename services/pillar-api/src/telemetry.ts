@@ -1,16 +1,16 @@
 import type { ColonnadeError, DeadLetterReason } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
-import type { SeenClaims } from '@colonnade/identity';
-import { type Logger, type Metrics, totalOf } from '@colonnade/service-kit';
+import type { LoggedClaims } from '@colonnade/identity';
+import { type Logger, type Metrics, sumCounter } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { createDeliveryTelemetry } from './delivery-telemetry.ts';
 import { createHealthTelemetry } from './health-telemetry.ts';
 
 /** One function per event, which writes both its log line and its metric. Keep the cardinality of labels low. */
-export type Events = ReturnType<typeof createEvents>;
+export type Telemetry = ReturnType<typeof createTelemetry>;
 
-export function createEvents(logger: Logger, metrics: Metrics) {
+export function createTelemetry(logger: Logger, metrics: Metrics) {
   const labels = ['method', 'route', 'status'] as const;
   const requests = metrics.counter('api_http_requests_total', 'HTTP requests answered', labels);
   const requestSeconds = metrics.histogram('api_http_request_seconds', 'Time to answer a request', [
@@ -44,7 +44,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
     ...createPublishTelemetry(logger, metrics),
     examined: createHealthTelemetry(metrics),
     delivery: createDeliveryTelemetry(logger, metrics),
-    countRequests: () => totalOf(requests),
+    countRequests: () => sumCounter(requests),
     answered(fields: {
       method: string;
       route: string;
@@ -133,7 +133,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       logger.warn({ why: reason }, 'a sign-in failed at the issuer');
     },
     signInFailed(
-      fields: SeenClaims & { requestId: string | undefined; rule: string | undefined; why: string },
+      fields: LoggedClaims & { requestId: string | undefined; rule: string | undefined; why: string },
     ): void {
       logger.warn(fields, 'a sign-in failed');
     },

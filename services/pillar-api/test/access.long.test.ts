@@ -7,7 +7,14 @@ import { type AuditEvent, OPERATIONS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { hashToken } from '../src/auth/api-token.ts';
-import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  readAuditRecords,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;
 type Role = (typeof ROLES)[number];
@@ -102,7 +109,7 @@ describe('access control', () => {
 
   before(async () => {
     // Every route is denied here, several times.
-    world = await startWorld({ env: { DENIALS_PER_MINUTE: '1000' } });
+    world = await startApiWorld({ env: { DENIALS_PER_MINUTE: '1000' } });
     for (const role of ROLES) clients.set(role, await world.as([role]));
   });
   after(() => world[Symbol.asyncDispose]());
@@ -163,8 +170,8 @@ describe('access control', () => {
       is_secret: true,
     });
     assert.equal(created.status, 201);
-    const revealed = await twoRoleClient.send('POST', `/pillars/${plain(created).pid}/reveal`);
-    assert.equal(plain(revealed).value, 'x');
+    const revealed = await twoRoleClient.send('POST', `/pillars/${toPlainBody(created).pid}/reveal`);
+    assert.equal(toPlainBody(revealed).value, 'x');
   });
 
   test("only an admin can set a collection's owner", async () => {
@@ -174,7 +181,7 @@ describe('access control', () => {
       403,
       'forbidden',
     );
-    assert.equal(plain(await sendPlain(world.admin, 'POST', '/collections', body)).owner, 'somebody');
+    assert.equal(toPlainBody(await sendPlain(world.admin, 'POST', '/collections', body)).owner, 'somebody');
   });
 
   test('rejects a well-formed token that has the wrong secret, has an unknown ID or has expired', async () => {
@@ -223,13 +230,13 @@ describe('access control', () => {
       const client = createApiClient(world.api.url, `${prefix}_${'1'.repeat(16)}_${'a'.repeat(43)}`);
       const response = await sendPlain(client, 'POST', '/events', { id: '1', type: 'order.placed' });
       assertProblem(response, 401, 'unauthorized');
-      assert.match(String(plain(response).detail), advice);
+      assert.match(String(toPlainBody(response).detail), advice);
     }
   });
 
   test('a token is shown once, is listed without its secret, and stops working as soon as it is deleted', async () => {
     const { id, token } = await world.tokenOf(['secret-reader'], 'ann');
-    const secret = plain(
+    const secret = toPlainBody(
       await sendPlain(world.admin, 'POST', '/pillars', {
         tgt_type: 'root',
         name: 'once',
@@ -239,7 +246,7 @@ describe('access control', () => {
     );
     const ann = createApiClient(world.api.url, token);
     assert.equal((await ann.send('POST', `/pillars/${secret.pid}/reveal`)).status, 200);
-    const tokenListJson = JSON.stringify(plain(await world.admin.send('GET', '/tokens?limit=500')));
+    const tokenListJson = JSON.stringify(toPlainBody(await world.admin.send('GET', '/tokens?limit=500')));
     assert.ok(tokenListJson.includes(id));
     assert.ok(!tokenListJson.includes(token.slice(`col_${id}_`.length)));
     const grantKey = path.join(world.dir, 'kms', 'readers', `${id}.json`);
@@ -251,7 +258,7 @@ describe('access control', () => {
   });
 
   test('the last admin token cannot be deleted, and one that was deleted does not come back', async () => {
-    await using isolatedWorld = await startWorld();
+    await using isolatedWorld = await startApiWorld();
     const bootstrap = isolatedWorld.adminToken.split('_')[1] ?? '';
     assertProblem(await isolatedWorld.admin.send('DELETE', `/tokens/${bootstrap}`), 409, 'conflict');
     const nextAdmin = await isolatedWorld.as(['admin']);
@@ -267,7 +274,7 @@ describe('access control', () => {
     await fetch(new URL('/masters', world.api.url));
     const reason = { 'colonnade-reason': 'New%20site' };
     const created = await world.admin.send('POST', '/masters', { id: 'audited' }, reason);
-    const records = await auditRecords(world.bus);
+    const records = await readAuditRecords(world.bus);
     const findRecord = (auditID: string | null, stage: AuditEvent['stage']) =>
       records.find((record) => record.auditID === auditID && record.stage === stage);
     const denial = findRecord(denied.headers.get('audit-id'), 'ResponseComplete');
@@ -307,7 +314,7 @@ describe('access control', () => {
     );
     assert.equal(creationRecord?.annotations?.['colonnade/reason'], 'New site');
     const text = JSON.stringify(records, (_, value) => (typeof value === 'bigint' ? String(value) : value));
-    const { token, bridge } = plain(created) as {
+    const { token, bridge } = toPlainBody(created) as {
       token: { token: string };
       bridge: { redis_password: string };
     };
@@ -316,10 +323,10 @@ describe('access control', () => {
   });
 
   test('denials over the limit share one audit record and do not affect other callers', async () => {
-    await using isolatedWorld = await startWorld({ env: { DENIALS_PER_MINUTE: '3' } });
+    await using isolatedWorld = await startApiWorld({ env: { DENIALS_PER_MINUTE: '3' } });
     const viewer = await isolatedWorld.as(['viewer'], 'vera');
     const sendAnonymous = () => fetch(new URL('/tokens', isolatedWorld.api.url), { method: 'POST' });
-    const before = (await auditRecords(isolatedWorld.bus)).length;
+    const before = (await readAuditRecords(isolatedWorld.bus)).length;
     const statuses: number[] = [];
     for (let i = 0; i < 6; i += 1) {
       const response = await sendPlain(viewer, 'POST', '/tokens', {});
@@ -329,13 +336,13 @@ describe('access control', () => {
       assert.ok(waitS > 1 && waitS <= 60, `Retry-After is ${waitS}`);
     }
     assert.deepEqual(statuses, [403, 401, 403, 401, 403, 401, 429, 429, 429, 429, 429, 429]);
-    assert.equal((await auditRecords(isolatedWorld.bus)).length - before, 6);
+    assert.equal((await readAuditRecords(isolatedWorld.bus)).length - before, 6);
     assert.equal((await viewer.send('GET', '/masters')).status, 200);
     assert.equal((await isolatedWorld.admin.send('GET', '/tokens')).status, 200);
     const metrics = await fetchMetrics(isolatedWorld);
     assert.match(metrics, /colonnade_api_denials_suppressed_total\{[^}]*kind="user"[^}]*\} 3/u);
     await isolatedWorld.api.kill('SIGTERM');
-    const suppressionRecords = (await auditRecords(isolatedWorld.bus)).filter(
+    const suppressionRecords = (await readAuditRecords(isolatedWorld.bus)).filter(
       ({ verb }) => verb === 'suppress',
     );
     assert.deepEqual(
@@ -350,7 +357,7 @@ describe('access control', () => {
     assert.equal((await send('my-id-1')).headers.get('audit-id'), 'my-id-1');
     assert.equal((await send('my-id-1')).headers.get('audit-id'), 'my-id-1');
     assert.notEqual((await send('no good')).headers.get('audit-id'), 'no good');
-    const records = (await auditRecords(world.bus)).filter((record) => record.auditID === 'my-id-1');
+    const records = (await readAuditRecords(world.bus)).filter((record) => record.auditID === 'my-id-1');
     assert.equal(records.filter((record) => record.stage === 'ResponseComplete').length, 2);
   });
 });

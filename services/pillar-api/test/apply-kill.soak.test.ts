@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support/mongo.ts';
-import { plain, sendPlain, startWorld } from './support.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const PILLARS = 2000;
 const COMMIT = '1'.repeat(40);
@@ -13,13 +13,13 @@ test('on MongoDB, a killed apply leaves all or nothing, with its commit', {
   skip: await skipWithoutMongo(),
 }, async (t) => {
   await using mongo = await mongoForTests();
-  await using world = await startWorld({
-    env: { STORE_PATH: '', ...storeEnv(mongo, mongo.freshDatabase()) },
+  await using world = await startApiWorld({
+    env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()) },
   });
   const { admin } = world;
   await admin.call('PUT', '/review', { enabled: true });
   const repository = { id: 'main', owns: [{ kind: 'root' }] };
-  const seen = Number(plain(await sendPlain(admin, 'POST', '/repositories', repository)).clock);
+  const seen = Number(toPlainBody(await sendPlain(admin, 'POST', '/repositories', repository)).clock);
   const scope = { kind: 'env', id: 'base' };
   const records = [
     { kind: 'head', records: PILLARS, repository: 'main', seen, commit: COMMIT },
@@ -41,7 +41,7 @@ test('on MongoDB, a killed apply leaves all or nothing, with its commit', {
     await world.api.kill('SIGKILL');
     await applying;
     await world.api.restart();
-    isApplied = plain(await admin.call('GET', '/repositories/main')).applied !== null;
+    isApplied = toPlainBody(await admin.call('GET', '/repositories/main')).applied !== null;
     const [head = ''] = (await (await admin.stream('GET', '/estate-files')).text()).split('\n');
     assert.equal(JSON.parse(head).records, isApplied ? PILLARS : 0);
     t.diagnostic(`killed after ${Math.round(delayMs)} ms: ${isApplied ? 'all' : 'nothing'}`);

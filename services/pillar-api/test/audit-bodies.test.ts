@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secretFields, zImportReport, zProblem } from '@colonnade/contracts';
+import { secretFields, zImportReport, zProblemDocument } from '@colonnade/contracts';
 import { z } from 'zod';
 import { allRoutes } from '../src/routes/index.generated.ts';
 
@@ -75,7 +75,7 @@ test('every free-form body field is either marked as secret or listed as safe', 
 
 test('the only free-form field in an error is third-party output, which is marked as secret', () => {
   const fields: FieldNames = { open: [], secret: [] };
-  collectFields(zProblem, '', fields);
+  collectFields(zProblemDocument, '', fields);
   assert.deepEqual(fields, { open: [], secret: ['said'] });
 });
 

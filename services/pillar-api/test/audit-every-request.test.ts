@@ -3,12 +3,12 @@ import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, auditRecords, startWorld } from './support.ts';
+import { type ApiWorld, readAuditRecords, startApiWorld } from './support.ts';
 
 describe('every HTTP request', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld({ start: inProcess });
+    world = await startApiWorld({ start: inProcess });
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -56,7 +56,7 @@ describe('every HTTP request', () => {
         assert.match(response, new RegExp(`\r\naudit-id: ${id}\r\n`, 'iu'));
         if (expectedStatus >= 400) assert.match(response, new RegExp(`"code":"${reason}"`, 'u'));
         const findCompletedRecord = async () =>
-          (await auditRecords(world.bus)).find(
+          (await readAuditRecords(world.bus)).find(
             ({ auditID, stage }) => auditID === id && stage === 'ResponseComplete',
           );
         const { requestURI, user, responseStatus } = await waitFor('the record', findCompletedRecord);
@@ -72,7 +72,7 @@ describe('every HTTP request', () => {
     const headers = `Audit-ID: no-host\r\nAuthorization: Bearer ${world.adminToken}\r\nConnection: close`;
     assert.match(await sendRaw(`GET /masters HTTP/1.1\r\n${headers}`), /^HTTP\/1\.1 400 .*"field":"Host"/su);
     const findRecord = async () =>
-      (await auditRecords(world.bus)).find(({ auditID }) => auditID === 'no-host');
+      (await readAuditRecords(world.bus)).find(({ auditID }) => auditID === 'no-host');
     assert.equal((await waitFor('the record', findRecord)).responseStatus?.code, 400);
   });
 
@@ -81,7 +81,8 @@ describe('every HTTP request', () => {
     const head = `POST /pillars HTTP/1.1\r\nHost: x\r\nAudit-ID: half\r\nAuthorization: Bearer ${world.adminToken}`;
     const rest = '\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"name":';
     const socket = connect(Number(port), hostname, () => socket.end(head + rest));
-    const findRecord = async () => (await auditRecords(world.bus)).find(({ auditID }) => auditID === 'half');
+    const findRecord = async () =>
+      (await readAuditRecords(world.bus)).find(({ auditID }) => auditID === 'half');
     const { stage, user } = await waitFor('the record', findRecord);
     assert.deepEqual([stage, user.username], ['ResponseComplete', 'bootstrap-admin']);
     socket.destroy();

@@ -7,12 +7,12 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
-  auditRecords,
-  etagOfAnswer,
-  plain,
+  readAuditRecords,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 const SILENT_POLICY = `
@@ -31,7 +31,7 @@ describe('with a policy that records nothing', () => {
   before(async () => {
     const file = path.join((await dir).path, 'policy.yaml');
     await writeFile(file, SILENT_POLICY);
-    world = await startWorld({ env: { AUDIT_POLICY_FILE: file }, kmsEnv: { AUDIT_POLICY_FILE: file } });
+    world = await startApiWorld({ env: { AUDIT_POLICY_FILE: file }, kmsEnv: { AUDIT_POLICY_FILE: file } });
   });
   after(async () => {
     await world[Symbol.asyncDispose]();
@@ -48,7 +48,7 @@ describe('with a policy that records nothing', () => {
     requestCount += 1;
     const id = `floor-${requestCount}`;
     const response = await sendPlain(world.admin, method, url, body, { ...headers, 'audit-id': id });
-    const records = (await auditRecords(world.bus)).filter(({ auditID }) => auditID === id);
+    const records = (await readAuditRecords(world.bus)).filter(({ auditID }) => auditID === id);
     assert.deepEqual(
       records.map(({ stage, level, user, annotations }) => [
         ...[stage, level, user.username, annotations?.['colonnade/floor']],
@@ -57,7 +57,7 @@ describe('with a policy that records nothing', () => {
         ['RequestReceived', 'Metadata', 'bootstrap-admin', 'true'],
         ['ResponseComplete', 'Metadata', 'bootstrap-admin', 'true'],
       ],
-      `${method} ${url}: ${response.status} ${JSON.stringify(plain(response))}`,
+      `${method} ${url}: ${response.status} ${JSON.stringify(toPlainBody(response))}`,
     );
     return response;
   }
@@ -65,25 +65,25 @@ describe('with a policy that records nothing', () => {
   test('creating, replacing or deleting a secret is still audited', async () => {
     const secret = { name: 's', value: 'x', is_secret: true };
     const created = await sendAudited('POST', '/pillars', { tgt_type: 'root', ...secret });
-    const url = `/pillars/${plain(created).pid}`;
-    await sendAudited('PUT', url, { value: 'y' }, { 'if-match': etagOfAnswer(created) });
-    await sendAudited('DELETE', url, undefined, { 'if-match': etagOfAnswer(created) });
+    const url = `/pillars/${toPlainBody(created).pid}`;
+    await sendAudited('PUT', url, { value: 'y' }, { 'if-match': requireEtag(created) });
+    await sendAudited('DELETE', url, undefined, { 'if-match': requireEtag(created) });
     await sendPlain(world.admin, 'POST', '/collections', { id: 'c', name: 'c' });
     const schema = { type: 'object', properties: { s: { type: 'string' } } };
     const template = { id: 't', name: 't', schema };
     const response = await sendPlain(world.admin, 'POST', '/tasks/templates', template);
-    assert.equal(response.status, 201, JSON.stringify(plain(response)));
+    assert.equal(response.status, 201, JSON.stringify(toPlainBody(response)));
     await sendAudited('PUT', '/tasks/template/t/defaults', { pillars: [secret] });
     const task = await sendAudited('POST', '/tasks', { tpl_id: 't', collections: ['c'], pillars: [secret] });
-    assert.equal(task.status, 201, JSON.stringify(plain(task)));
-    const ifMatch = { 'if-match': etagOfAnswer(task) };
-    await sendAudited('DELETE', `/tasks/${plain(task).id}`, undefined, ifMatch);
-    await sendAudited('DELETE', '/tasks/templates/t', undefined, { 'if-match': etagOfAnswer(response) });
+    assert.equal(task.status, 201, JSON.stringify(toPlainBody(task)));
+    const ifMatch = { 'if-match': requireEtag(task) };
+    await sendAudited('DELETE', `/tasks/${toPlainBody(task).id}`, undefined, ifMatch);
+    await sendAudited('DELETE', '/tasks/templates/t', undefined, { 'if-match': requireEtag(response) });
   });
 
   test("a forbidden reveal is still audited under the pillar's name, which the caller does not learn", async () => {
     const secret = { tgt_type: 'root', name: 'not_for_viewers', value: 'x', is_secret: true };
-    const { pid } = plain(await sendPlain(world.admin, 'POST', '/pillars', secret));
+    const { pid } = toPlainBody(await sendPlain(world.admin, 'POST', '/pillars', secret));
     const viewer = await world.as(['viewer'], 'vera');
     const reveal = (id: unknown) => sendPlain(viewer, 'POST', `/pillars/${id}/reveal`);
     const [existingResponse, missingResponse] = [
@@ -92,10 +92,10 @@ describe('with a policy that records nothing', () => {
     ];
     assert.equal(existingResponse.status, 403);
     assert.deepEqual(
-      { ...plain(existingResponse), instance: '' },
-      { ...plain(missingResponse), instance: '' },
+      { ...toPlainBody(existingResponse), instance: '' },
+      { ...toPlainBody(missingResponse), instance: '' },
     );
-    const records = (await auditRecords(world.bus)).filter(({ user }) => user.username === 'vera');
+    const records = (await readAuditRecords(world.bus)).filter(({ user }) => user.username === 'vera');
     const record = records.find(({ objectRef }) => objectRef?.uid === pid);
     assert.deepEqual([record?.objectRef?.name, record?.responseStatus?.code], [secret.name, 403]);
   });
@@ -120,10 +120,10 @@ describe('with a policy that records nothing', () => {
 
   test('creating an owner, placing a secret and running code are still audited', async () => {
     const created = await sendAudited('POST', '/collections', { id: 'mine', name: 'mine' });
-    assert.equal(created.status, 201, JSON.stringify(plain(created)));
+    assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
     const template = await sendAudited('POST', '/tasks/templates', { id: 'u', name: 'u', schema: true });
-    assert.equal(template.status, 201, JSON.stringify(plain(template)));
-    const ifMatch = { 'if-match': etagOfAnswer(template) };
+    assert.equal(template.status, 201, JSON.stringify(toPlainBody(template)));
+    const ifMatch = { 'if-match': requireEtag(template) };
     await sendAudited('PUT', '/tasks/templates/u', { name: 'v', schema: true }, ifMatch);
     await sendAudited('POST', '/generations', { all: true });
     await sendAudited('POST', '/hooks/policy-generation-started/run', { dry_run: true });
@@ -134,7 +134,7 @@ describe('with a policy that records nothing', () => {
     const client = await world.as(['editor'], user);
     const body = { tgt_type: 'root', name: 'mine', value: 'x', is_secret: true };
     const created = await sendPlain(client, 'POST', '/pillars', body, { 'audit-id': 'sealed-for' });
-    assert.equal(created.status, 201, JSON.stringify(plain(created)));
+    assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
     const sealRecord = await waitFor('the record of the key service', async () =>
       (await readStream(world.bus, AUDIT_STREAM))
         .filter(({ subject }) => subject === auditSubject('crypto-kms'))

@@ -3,17 +3,17 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { AUDIT_STREAM, auditSubject, decodeAuditMessage } from '@colonnade/contracts';
-import { findTraces } from '../../../test/support/search-traces.ts';
+import { findSecretLeaks } from '../../../test/support/search-traces.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
-  auditRecords,
-  etagOfAnswer,
-  plain,
+  readAuditRecords,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 const POLICY = `
@@ -42,14 +42,14 @@ describe('with a policy that asks for every body', () => {
   before(async () => {
     const file = path.join((await dir).path, 'policy.yaml');
     await writeFile(file, POLICY);
-    world = await startWorld({ env: { AUDIT_POLICY_FILE: file } });
+    world = await startApiWorld({ env: { AUDIT_POLICY_FILE: file } });
     const { admin } = world;
     await sendPlain(admin, 'POST', '/collections', { id: 'c1', name: 'one' });
     const target = { tgt_type: 'collection', collection_id: 'c1' };
     const secret = { ...target, name: 'password', value: SECRETS[0], is_secret: true };
     const created = await sendPlain(admin, 'POST', '/pillars', secret);
-    pid = String(plain(created).pid);
-    const ifMatch = { 'if-match': etagOfAnswer(created) };
+    pid = String(toPlainBody(created).pid);
+    const ifMatch = { 'if-match': requireEtag(created) };
     assert.equal(
       (await sendPlain(admin, 'PUT', `/pillars/${pid}`, { value: SECRETS[1] }, ifMatch)).status,
       409,
@@ -62,14 +62,14 @@ describe('with a policy that asks for every body', () => {
       name: 'former',
       value: SECRETS[3],
     });
-    const unseal = `/pillars/${plain(secretToUnseal).pid}/unseal`;
+    const unseal = `/pillars/${toPlainBody(secretToUnseal).pid}/unseal`;
     const unsealResponse = await sendPlain(admin, 'POST', unseal, undefined, {
-      'if-match': etagOfAnswer(secretToUnseal),
+      'if-match': requireEtag(secretToUnseal),
     });
-    assert.equal(plain(unsealResponse).value, SECRETS[3]);
-    assert.equal(plain(await admin.send('POST', `/pillars/${pid}/reveal`)).value, SECRETS[0]);
-    const token = plain(await sendPlain(admin, 'POST', '/tokens', { sub: 'x', roles: ['viewer'] }));
-    const master = plain(await sendPlain(admin, 'POST', '/masters', { id: 'm1' }));
+    assert.equal(toPlainBody(unsealResponse).value, SECRETS[3]);
+    assert.equal(toPlainBody(await admin.send('POST', `/pillars/${pid}/reveal`)).value, SECRETS[0]);
+    const token = toPlainBody(await sendPlain(admin, 'POST', '/tokens', { sub: 'x', roles: ['viewer'] }));
+    const master = toPlainBody(await sendPlain(admin, 'POST', '/masters', { id: 'm1' }));
     const { token: masterToken, bridge } = master as never as {
       token: { token: string };
       bridge: { redis_password: string };
@@ -93,7 +93,7 @@ describe('with a policy that asks for every body', () => {
     assert.equal((await fetch(url, { method: 'POST', headers, body: text })).status, 200);
     // The record of a read is stored in the background.
     const isRead = async () =>
-      (await auditRecords(world.bus)).some(
+      (await readAuditRecords(world.bus)).some(
         (record) =>
           record.verb === 'get' && record.objectRef?.uid === pid && record.stage.endsWith('Complete'),
       );
@@ -105,10 +105,10 @@ describe('with a policy that asks for every body', () => {
   });
 
   test('no record contains a secret', async () => {
-    const records = await auditRecords(world.bus);
+    const records = await readAuditRecords(world.bus);
     const text = JSON.stringify(records, (_, value) => (typeof value === 'bigint' ? String(value) : value));
     assert.ok(issuedSecrets.every((secret) => secret.length > 20));
-    assert.deepEqual(findTraces('AUDIT', Buffer.from(text), [...SECRETS, ...issuedSecrets]), []);
+    assert.deepEqual(findSecretLeaks('AUDIT', Buffer.from(text), [...SECRETS, ...issuedSecrets]), []);
     assert.ok(text.includes('plain-value'), 'the plain value is there');
     assert.ok(
       records.some(
@@ -118,7 +118,7 @@ describe('with a policy that asks for every body', () => {
   });
 
   test('a pillar is identified by its target and name, however it was requested', async () => {
-    const pillarRecords = (await auditRecords(world.bus)).filter(
+    const pillarRecords = (await readAuditRecords(world.bus)).filter(
       (record) => record.objectRef?.resource === 'pillars',
     );
     const refs = pillarRecords
@@ -130,7 +130,7 @@ describe('with a policy that asks for every body', () => {
   });
 
   test("the policy's omissions are honored, except for creating a master", async () => {
-    const records = await auditRecords(world.bus);
+    const records = await readAuditRecords(world.bus);
     assert.ok(!records.some((record) => record.requestURI === '/healthz'));
     const masterRecords = records.filter((record) => record.objectRef?.resource === 'masters');
     assert.deepEqual(
@@ -143,7 +143,7 @@ describe('with a policy that asks for every body', () => {
   });
 
   test('imports and exports are always recorded at both stages, without their bodies', async () => {
-    const records = (await auditRecords(world.bus)).filter(({ objectRef }) =>
+    const records = (await readAuditRecords(world.bus)).filter(({ objectRef }) =>
       /^(?:im|ex)port$/u.test(objectRef?.subresource ?? ''),
     );
     assert.deepEqual(
@@ -167,7 +167,7 @@ describe('with a policy that asks for every body', () => {
   });
 
   test("the KMS's records carry the request's Audit-ID, the user and the resource", async () => {
-    const [revealRecord] = (await auditRecords(world.bus)).filter(
+    const [revealRecord] = (await readAuditRecords(world.bus)).filter(
       (record) => record.objectRef?.subresource === 'reveal',
     );
     const kmsRecords = (await readStream(world.bus, AUDIT_STREAM))

@@ -2,13 +2,26 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
+import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { type EstateReader, openSqliteReader, type PillarRecord } from '@colonnade/estate-store';
 import { parseValue, type Value } from '@colonnade/value';
-import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  requireEtag,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 /** `row` describes what is wrong with the request. */
-type Case = { row: string; status: number; code?: string; field?: string; send: () => Promise<ApiAnswer> };
+type Case = {
+  row: string;
+  status: number;
+  code?: string;
+  field?: string;
+  send: () => Promise<ApiClientResponse>;
+};
 
 describe('bad input is rejected entirely, with a reason', () => {
   let world: ApiWorld;
@@ -19,7 +32,7 @@ describe('bad input is rejected entirely, with a reason', () => {
   let root: { pid: string; etag: string };
 
   before(async () => {
-    world = await startWorld();
+    world = await startApiWorld();
     reader = await openSqliteReader({ path: world.storePath });
     editor = await world.as(['editor']);
     viewer = await world.as(['viewer']);
@@ -38,7 +51,7 @@ describe('bad input is rejected entirely, with a reason', () => {
     }
     await putMinion('web-1', []);
     const created = await create('{"tgt_type":"root","name":"kept","value":1}');
-    root = { pid: String(plain(created).pid), etag: etagOfAnswer(created) };
+    root = { pid: String(toPlainBody(created).pid), etag: requireEtag(created) };
     assert.equal(
       (await create('{"tgt_type":"root","name":"sealed","value":"x","is_secret":true}')).status,
       201,
@@ -54,7 +67,7 @@ describe('bad input is rejected entirely, with a reason', () => {
     path: string,
     body?: string | Uint8Array<ArrayBuffer>,
     headers: Record<string, string> = {},
-  ): Promise<ApiAnswer> {
+  ): Promise<ApiClientResponse> {
     const response = await fetch(new URL(path, world.api.url), {
       method,
       headers: {
@@ -87,7 +100,7 @@ describe('bad input is rejected entirely, with a reason', () => {
       { 'if-none-match': '*' },
     );
   const move = async (id: string, parent_id: string) => {
-    const etag = etagOfAnswer(await world.admin.send('GET', `/collections/${id}`));
+    const etag = requireEtag(await world.admin.send('GET', `/collections/${id}`));
     return sendPlain(world.admin, 'PATCH', `/collections/${id}`, { parent_id }, { 'if-match': etag });
   };
   const readStoredSecret = async (): Promise<Value> => {
@@ -190,7 +203,7 @@ describe('bad input is rejected entirely, with a reason', () => {
   ];
 
   /** Failed logins from the same address must not limit a valid token. */
-  async function exceedLoginLimit(): Promise<ApiAnswer> {
+  async function exceedLoginLimit(): Promise<ApiClientResponse> {
     for (let i = 0; i < 60; i += 1)
       await sendRaw('GET', '/masters', undefined, { authorization: 'Bearer x' });
     const response = await sendUntilLimited(401, () =>
@@ -202,7 +215,7 @@ describe('bad input is rejected entirely, with a reason', () => {
   }
 
   /** Starts a separate process with a low limit. Other tokens are not affected. */
-  async function exceedRequestLimit(): Promise<ApiAnswer> {
+  async function exceedRequestLimit(): Promise<ApiClientResponse> {
     const { url } = await world.startApi({ REQUESTS_PER_MINUTE: '1', REQUESTS_BURST: '2' });
     const [busy, other] = [createApiClient(url, world.adminToken), createApiClient(url, spareToken)];
     for (const remaining of ['1', '0']) {
@@ -215,7 +228,7 @@ describe('bad input is rejected entirely, with a reason', () => {
     return response;
   }
 
-  async function exceedDenialLimit(): Promise<ApiAnswer> {
+  async function exceedDenialLimit(): Promise<ApiClientResponse> {
     for (let i = 0; i < 60; i += 1)
       assert.equal((await viewer.send('POST', '/tokens', parseValue('{}'))).status, 403);
     return sendUntilLimited(403, () => viewer.send('POST', '/tokens', parseValue('{}')));
@@ -225,15 +238,18 @@ describe('bad input is rejected entirely, with a reason', () => {
    * Sends a request that should exceed the denial limit. The count may reset after this file has run for a minute, in
    * which case up to 60 more requests are needed.
    */
-  async function sendUntilLimited(status: number, send: () => Promise<ApiAnswer>): Promise<ApiAnswer> {
+  async function sendUntilLimited(
+    status: number,
+    send: () => Promise<ApiClientResponse>,
+  ): Promise<ApiClientResponse> {
     let response = await send();
     for (let i = 0; i < 60 && response.status === status && performance.now() > 60_000; i += 1)
       response = await send();
     return response;
   }
 
-  async function changeSecret(): Promise<ApiAnswer> {
-    const list = plain(await sendRaw('POST', '/pillars/list', '{"name":"sealed"}')) as {
+  async function changeSecret(): Promise<ApiClientResponse> {
+    const list = toPlainBody(await sendRaw('POST', '/pillars/list', '{"name":"sealed"}')) as {
       items: { pid: string; etag: string }[];
     };
     const [secret] = list.items;
@@ -243,7 +259,7 @@ describe('bad input is rejected entirely, with a reason', () => {
   /**
    * Adds a collection below the deepest allowed level. The tree is built in advance, before the test reads the tick.
    */
-  async function exceedTreeDepth(): Promise<ApiAnswer> {
+  async function exceedTreeDepth(): Promise<ApiClientResponse> {
     return sendRaw(
       'POST',
       '/collections',
@@ -251,7 +267,7 @@ describe('bad input is rejected entirely, with a reason', () => {
     );
   }
 
-  function sendOverSocket(text: string): Promise<ApiAnswer> {
+  function sendOverSocket(text: string): Promise<ApiClientResponse> {
     const { hostname, port } = new URL(world.api.url);
     return new Promise((resolve, reject) => {
       const socket = connect(Number(port), hostname, () => socket.write(text));
@@ -298,17 +314,17 @@ describe('bad input is rejected entirely, with a reason', () => {
   test('a page past the end is empty and has no next cursor', async () => {
     const cursor = Buffer.from('c1:zzzz').toString('base64url');
     const response = await sendRaw('POST', '/pillars/list', `{"cursor":"${cursor}"}`);
-    assert.deepEqual(plain(response), { items: [], next_cursor: null });
+    assert.deepEqual(toPlainBody(response), { items: [], next_cursor: null });
   });
 
   test('a JSON error reports its position', async () => {
     const response = await create('{"tgt_type":"root",\n "name":"a", "name":"b"}');
     assertProblem(response, 400, 'bad_request');
-    assert.deepEqual(plain(response).position, { offset: 33, line: 2, column: 14 });
+    assert.deepEqual(toPlainBody(response).position, { offset: 33, line: 2, column: 14 });
   });
 
   test('error messages are actionable', async () => {
-    const readDetail = async (response: Promise<ApiAnswer>) => plain(await response).detail;
+    const readDetail = async (response: Promise<ApiClientResponse>) => toPlainBody(await response).detail;
     const postAndReadDetail = (url: string, body: string) => readDetail(sendRaw('POST', url, body));
     assert.deepEqual(
       [
@@ -351,7 +367,7 @@ describe('bad input is rejected entirely, with a reason', () => {
     for (const body of bodies) {
       const response = await create(body);
       assert.ok(response.status >= 400);
-      assert.doesNotMatch(JSON.stringify(plain(response)), new RegExp(canary, 'u'));
+      assert.doesNotMatch(JSON.stringify(toPlainBody(response)), new RegExp(canary, 'u'));
     }
   });
 

@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, parseValue, toPlain } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, plain, readStream, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  readStream,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 const YAML = 'application/yaml';
 const NDJSON = 'application/x-ndjson';
@@ -19,7 +26,7 @@ type Report = {
 
 let world: ApiWorld;
 before(async () => {
-  world = await startWorld();
+  world = await startApiWorld();
 });
 after(() => world?.[Symbol.asyncDispose]());
 
@@ -100,7 +107,9 @@ describe('import, export and search', () => {
       [importReport.clock, importReport.confirm, importReport.counts],
       [clockBefore + 1, dryRun.confirm, dryRun.counts],
     );
-    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name_prefix: 'm' }));
+    const searchResult = toPlainBody(
+      await sendPlain(world.admin, 'POST', '/pillars/search', { name_prefix: 'm' }),
+    );
     assert.deepEqual(
       (searchResult.items as { name: string; value: unknown; clock: number }[])
         .map(({ name, value, clock }) => [name, value, clock])
@@ -193,7 +202,7 @@ describe('import, export and search', () => {
       const withMissingRecord = records.toSpliced(2, 1).join('');
       const refused = await send('POST', '/import', withMissingRecord, mediaType);
       assert.match(refused.text, /the export had \d+ records, but the file has \d+/u);
-      const searchResult = plain(
+      const searchResult = toPlainBody(
         await sendPlain(world.admin, 'POST', '/pillars/search', { value: `cut ${format}` }),
       );
       assert.deepEqual(searchResult.items, []);
@@ -210,7 +219,9 @@ describe('import, export and search', () => {
   test('a deleted secret is restored from an export with the same ciphertext', async () => {
     const lines = (await send('GET', '/export?format=json')).text.split('\n');
     const line = lines.find((candidate) => candidate.includes('$enc')) ?? '';
-    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
+    const searchResult = toPlainBody(
+      await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }),
+    );
     const [{ pid, etag } = { pid: '', etag: '' }] = searchResult.items as { pid: string; etag: string }[];
     assert.equal(
       (await sendPlain(world.admin, 'DELETE', `/pillars/${pid}`, undefined, { 'if-match': etag })).status,
@@ -223,11 +234,13 @@ describe('import, export and search', () => {
       /line 1/u,
     );
     parseReport(await send('POST', '/import', line, NDJSON));
-    const restored = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
+    const restored = toPlainBody(
+      await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }),
+    );
     const [item] = restored.items as { pid: string; value: unknown }[];
     assert.equal(item?.value, '*******');
     assert.equal(
-      plain(await sendPlain(world.admin, 'POST', `/pillars/${item?.pid}/reveal`)).value,
+      toPlainBody(await sendPlain(world.admin, 'POST', `/pillars/${item?.pid}/reveal`)).value,
       'hunter2-import',
     );
   });
@@ -251,9 +264,14 @@ describe('import, export and search', () => {
       await send('POST', '/import?replace_secrets=true', buildSecretRecord('renewed')),
     );
     assert.equal(counts.pillars?.updated, 1);
-    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
+    const searchResult = toPlainBody(
+      await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }),
+    );
     const [{ pid } = { pid: '' }] = searchResult.items as { pid: string }[];
-    assert.equal(plain(await sendPlain(world.admin, 'POST', `/pillars/${pid}/reveal`)).value, 'renewed');
+    assert.equal(
+      toPlainBody(await sendPlain(world.admin, 'POST', `/pillars/${pid}/reveal`)).value,
+      'renewed',
+    );
   });
 
   test('a confirmation is rejected if the file or the affected records have changed', async () => {
@@ -261,7 +279,7 @@ describe('import, export and search', () => {
     const { confirm } = parseReport(await send('POST', '/import?dry_run=true', file));
     const other = await send('POST', `/import?confirm=${confirm}`, file.replace('third', 'fourth'));
     assertRefused(other, 412, 'precondition_failed', /dry run/u);
-    const searchResult = plain(
+    const searchResult = toPlainBody(
       await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'motd', tgt_type: 'root' }),
     );
     const [{ pid, etag } = { pid: '', etag: '' }] = searchResult.items as { pid: string; etag: string }[];
@@ -279,7 +297,7 @@ describe('import, export and search', () => {
       'precondition_failed',
       /dry run/u,
     );
-    assert.equal(plain(await sendPlain(world.admin, 'GET', `/pillars/${pid}`)).value, 'meanwhile');
+    assert.equal(toPlainBody(await sendPlain(world.admin, 'GET', `/pillars/${pid}`)).value, 'meanwhile');
   });
 
   test('errors report their line, a dry run lists them all, and nothing is imported', async () => {
@@ -332,7 +350,7 @@ describe('import, export and search', () => {
       assert.ok([409, 422].includes(response.status), response.text);
       assert.match(response.text, /line 3.*nothing was imported/u);
     }
-    const { items } = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'fine' }));
+    const { items } = toPlainBody(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'fine' }));
     assert.deepEqual(items, []);
     assertRefused(
       await send('POST', '/import', '{}', 'application/json'),
@@ -397,7 +415,7 @@ describe('import, export and search', () => {
 
   test('a search combines its filters and shows no secrets', async () => {
     const search = async (body: object) => {
-      const { items } = plain(await sendPlain(world.admin, 'POST', '/pillars/search', body));
+      const { items } = toPlainBody(await sendPlain(world.admin, 'POST', '/pillars/search', body));
       return (items as { pillarenv: string; name: string }[])
         .map(({ pillarenv, name }) => `${pillarenv} ${name}`)
         .sort();

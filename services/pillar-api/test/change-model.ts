@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 
-export type Pillar = {
+export type ChangeModelPillar = {
   pid: string;
   name: string;
   tgt_id: string;
@@ -15,17 +15,17 @@ export type Pillar = {
   /** Tells the encryptions of a whole secret apart. Without it, they all count as the same secret. */
   ciphertext?: string | undefined;
 };
-export type Minion = { master: string; id: string; collections: string[]; clock: number };
+export type ChangeModelMinion = { master: string; id: string; collections: string[]; clock: number };
 
 /** Pillar names are unique, so a minion's merge is simply all the pillars of its collections. */
-export type State = { pillars: Pillar[]; minions: Minion[] };
+export type ChangeModelState = { pillars: ChangeModelPillar[]; minions: ChangeModelMinion[] };
 
-export type Rights = { mayReveal(name: string): boolean; mayJoin: boolean };
+export type RoleRights = { mayReveal(name: string): boolean; mayJoin: boolean };
 
 /** A reference, or a secret identified by its field ID or pid. */
-type Leaf = { pillar: Pillar; path: string; tag: string; content: string };
+type Leaf = { pillar: ChangeModelPillar; path: string; tag: string; content: string };
 
-function listLeaves(pillar: Pillar): Leaf[] {
+function listLeaves(pillar: ChangeModelPillar): Leaf[] {
   if (pillar.outline === undefined)
     return pillar.is_secret ? [{ pillar, path: '', tag: '!sealed', content: pillar.pid }] : [];
   const visit = (value: unknown, path: string): Leaf[] =>
@@ -44,7 +44,7 @@ const SECRET_PREFIX = '\0secret ';
 const MISSING = '\0missing';
 
 /** Returns the pillar that a reference points to and the path within it, or undefined if there is no such value. */
-function findTarget(reference: string, pillars: readonly Pillar[]) {
+function findTarget(reference: string, pillars: readonly ChangeModelPillar[]) {
   const [name, key] = reference.split(':');
   const pillar = pillars.find((candidate) => candidate.name === name);
   const exists = key === undefined || Object.hasOwn(Object(pillar?.outline ?? pillar?.value), key);
@@ -52,7 +52,7 @@ function findTarget(reference: string, pillars: readonly Pillar[]) {
 }
 
 /** Returns the secrets that a leaf resolves to within these pillars. */
-function resolve(leaf: Leaf, pillars: readonly Pillar[], trail: readonly string[] = []): Leaf[] {
+function resolve(leaf: Leaf, pillars: readonly ChangeModelPillar[], trail: readonly string[] = []): Leaf[] {
   if (leaf.tag === '!sealed') return [leaf];
   const target = trail.includes(leaf.content) ? undefined : findTarget(leaf.content, pillars);
   return (target === undefined ? [] : listLeaves(target.pillar))
@@ -61,9 +61,12 @@ function resolve(leaf: Leaf, pillars: readonly Pillar[], trail: readonly string[
 }
 
 /** Returns a minion's merged pillar, with each secret replaced by its identifier. */
-function merge({ pillars }: State, minion: Minion | undefined): Record<string, unknown> {
+function merge(
+  { pillars }: ChangeModelState,
+  minion: ChangeModelMinion | undefined,
+): Record<string, unknown> {
   const minionPillars = pillars.filter(({ tgt_id }) => minion?.collections.includes(tgt_id));
-  const getContent = ({ outline, is_secret, pid, value, ciphertext = '' }: Pillar) =>
+  const getContent = ({ outline, is_secret, pid, value, ciphertext = '' }: ChangeModelPillar) =>
     outline ?? (is_secret ? SECRET_PREFIX + pid + ciphertext : value);
   const resolveValue = (value: unknown, trail: readonly string[]): unknown => {
     if (typeof value !== 'object' || value === null) return value;
@@ -94,21 +97,21 @@ function isBroken(value: unknown): boolean {
     : value === MISSING;
 }
 
-export const keyOf = ({ master, id }: Minion) => `${master}/${id}`;
+export const getMinionKey = ({ master, id }: ChangeModelMinion) => `${master}/${id}`;
 
 /**
  * Returns each minion's merged pillar before and after a change. A moved minion keeps its earlier key, and deleted
  * minions are omitted.
  */
-function mergeAll(before: State, after: State) {
+function mergeAll(before: ChangeModelState, after: ChangeModelState) {
   const removedMinion = before.minions.find(
-    (candidate) => !after.minions.map(keyOf).includes(keyOf(candidate)),
+    (candidate) => !after.minions.map(getMinionKey).includes(getMinionKey(candidate)),
   );
   return after.minions.map((minion) => {
     const previousMinion =
-      before.minions.find((candidate) => keyOf(candidate) === keyOf(minion)) ?? removedMinion;
+      before.minions.find((candidate) => getMinionKey(candidate) === getMinionKey(minion)) ?? removedMinion;
     return {
-      key: keyOf(previousMinion ?? minion),
+      key: getMinionKey(previousMinion ?? minion),
       had: merge(before, previousMinion),
       has: merge(after, minion),
     };
@@ -116,14 +119,14 @@ function mergeAll(before: State, after: State) {
 }
 
 /** Returns the minions whose merge worked before and fails now. */
-export function newlyFailing(before: State, after: State): string[] {
+export function findNewlyFailing(before: ChangeModelState, after: ChangeModelState): string[] {
   return mergeAll(before, after).flatMap(({ key, had, has }) => (isBroken(has) && !isBroken(had) ? key : []));
 }
 
 /** Returns each minion's changed paths and their new values, skipping minions whose merge fails before or after. */
-export function differenceOf(
-  before: State,
-  after: State,
+export function diffMergedPillars(
+  before: ChangeModelState,
+  after: ChangeModelState,
   mask: string,
 ): Map<string, Record<string, unknown>> {
   const maskSecrets = (value: unknown) =>
@@ -145,25 +148,32 @@ export function differenceOf(
 }
 
 /** Returns the members of a collection that a change removes, and those whose pillar or memberships it changes. */
-export function findTouched(before: State, after: State, collection: string) {
-  const isMember = (minion?: Minion) => minion?.collections.includes(collection) ?? false;
-  const find = ({ minions }: State, minion: Minion) =>
-    minions.find((candidate) => keyOf(candidate) === keyOf(minion));
-  const getMinionView = (state: State, minion?: Minion) => [minion?.collections, merge(state, minion)];
+export function findTouchedMinions(before: ChangeModelState, after: ChangeModelState, collection: string) {
+  const isMember = (minion?: ChangeModelMinion) => minion?.collections.includes(collection) ?? false;
+  const find = ({ minions }: ChangeModelState, minion: ChangeModelMinion) =>
+    minions.find((candidate) => getMinionKey(candidate) === getMinionKey(minion));
+  const getMinionView = (state: ChangeModelState, minion?: ChangeModelMinion) => [
+    minion?.collections,
+    merge(state, minion),
+  ];
   return {
-    removed: before.minions.filter((minion) => isMember(minion) && !find(after, minion)).map(keyOf),
+    removed: before.minions.filter((minion) => isMember(minion) && !find(after, minion)).map(getMinionKey),
     changed: after.minions
       .filter((minion) => isMember(minion) || isMember(find(before, minion)))
       .filter(
         (minion) =>
           !isDeepStrictEqual(getMinionView(before, find(before, minion)), getMinionView(after, minion)),
       )
-      .map(keyOf),
+      .map(getMinionKey),
   };
 }
 
 /** Returns a function that fails if a step moved a secret or gave it a new reader without permission. */
-export function createSecretWatch(): (before: State, after: State, rights: Rights) => void {
+export function createSecretLeakCheck(): (
+  before: ChangeModelState,
+  after: ChangeModelState,
+  rights: RoleRights,
+) => void {
   /** The last known locations of each secret. */
   const lastSeen = new Map<string, Leaf[]>();
   return (before, after, { mayReveal, mayJoin }) => {

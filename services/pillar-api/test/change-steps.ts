@@ -11,31 +11,31 @@ import {
 } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
 import type { EstateStore } from '@colonnade/estate-store';
-import { generatedCases, isSoakTest } from '../../../test/support/generated-cases.ts';
+import { getCaseCount, isSoakTest } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  createSecretWatch,
-  differenceOf,
-  keyOf,
-  type Minion,
-  newlyFailing,
-  type Pillar,
-  type Rights,
-  type State,
+  type ChangeModelMinion,
+  type ChangeModelPillar,
+  type ChangeModelState,
+  createSecretLeakCheck,
+  diffMergedPillars,
+  findNewlyFailing,
+  getMinionKey,
+  type RoleRights,
 } from './change-model.ts';
-import { type ApiWorld, plain, readStream, sendPlain } from './support.ts';
+import { type ApiWorld, readStream, sendPlain, toPlainBody } from './support.ts';
 
-export const RIGHTS = {
+export const RIGHTS_BY_ROLE = {
   admin: { mayReveal: () => true, mayJoin: true },
   editor: { mayReveal: () => false, mayJoin: true },
   narrow: { mayReveal: (name) => name.startsWith('app_'), mayJoin: false },
   ofMinions: { mayReveal: () => false, mayJoin: false },
-} satisfies Record<string, Rights>;
-type Role = keyof typeof RIGHTS;
+} satisfies Record<string, RoleRights>;
+type Role = keyof typeof RIGHTS_BY_ROLE;
 
 /** A running pillar-api, two of its masters, and its store, which tells the clock without a request. */
-export type Stage = { world: ApiWorld; masters: readonly [string, string]; store: EstateStore };
+export type ChangeTestContext = { world: ApiWorld; masters: readonly [string, string]; store: EstateStore };
 
 const REASON = { 'colonnade-reason': 'Testing' };
 const EMPTY_QUERY = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
@@ -59,7 +59,7 @@ const TEXTS = [
   SECRET,
   ...['main', 'app_db:pw', 'app_db:own'].map((target) => ({ '!secret-ref': target })),
 ];
-export const KINDS = [
+export const CHANGE_KINDS = [
   'write',
   'copy',
   'undo',
@@ -78,9 +78,9 @@ export const KINDS = [
  * has its own pillar, which only the store rejects. `deleteMinion` is never generated, because later steps need a
  * minion.
  */
-export type Step = {
+export type ChangeStep = {
   role: Role;
-  kind: (typeof KINDS)[number] | 'deleteMinion';
+  kind: (typeof CHANGE_KINDS)[number] | 'deleteMinion';
   name: PillarName;
   pick: number;
   way: 'route' | 'force' | 'import' | 'proposal' | 'approval' | 'emergency';
@@ -91,15 +91,15 @@ type Prediction = { isAccepted: boolean; effects?: Effects | undefined };
 type ProposalPlan = { effects?: Effects; digest?: string };
 type StepResult = { isAccepted: boolean; mayBreak: boolean; foreseen: Prediction };
 
-export const anyStep: fc.Arbitrary<Step> = fc.record({
+export const arbitraryStep: fc.Arbitrary<ChangeStep> = fc.record({
   role: fc.constantFrom<Role>('admin', 'editor', 'editor', 'narrow', 'ofMinions'),
-  kind: fc.constantFrom(...KINDS),
+  kind: fc.constantFrom(...CHANGE_KINDS),
   name: fc.constantFrom(...(Object.keys(INITIAL_PILLARS) as PillarName[])),
   pick: fc.nat(59),
   way: fc.constantFrom('route', 'proposal', 'force', 'import'),
 });
 
-export const step = (role: Role, kind: Step['kind'], name: PillarName, pick = 0): Step => ({
+export const buildStep = (role: Role, kind: ChangeStep['kind'], name: PillarName, pick = 0): ChangeStep => ({
   role,
   kind,
   name,
@@ -109,24 +109,26 @@ export const step = (role: Role, kind: Step['kind'], name: PillarName, pick = 0)
 
 /** Four ways to put a password into a banner. Every run tries them, regardless of the seed. */
 const BANNER_LEAK_STEPS = [
-  step('editor', 'copy', 'files'),
-  ...[step('admin', 'write', 'banner'), step('editor', 'undo', 'banner')],
-  step('narrow', 'write', 'app_motd', 3),
-  ...[step('admin', 'rename', 'issue'), step('editor', 'restoreScope', 'issue', 1)],
+  buildStep('editor', 'copy', 'files'),
+  ...[buildStep('admin', 'write', 'banner'), buildStep('editor', 'undo', 'banner')],
+  buildStep('narrow', 'write', 'app_motd', 3),
+  ...[buildStep('admin', 'rename', 'issue'), buildStep('editor', 'restoreScope', 'issue', 1)],
 ];
 
 /** Steps that every run includes: each kind of change as a proposal, and changes that must not run hooks. */
 const ENTRY_POINT_STEPS = [
-  ...KINDS.map((kind): Step => ({ ...step('admin', kind, 'app_motd', 2), way: 'proposal' })),
-  step('ofMinions', 'renameMinion', 'main'),
-  step('admin', 'deleteOwner', 'main'),
+  ...CHANGE_KINDS.map(
+    (kind): ChangeStep => ({ ...buildStep('admin', kind, 'app_motd', 2), way: 'proposal' }),
+  ),
+  buildStep('ofMinions', 'renameMinion', 'main'),
+  buildStep('admin', 'deleteOwner', 'main'),
 ];
 
 /** A whole secret, and the target of a reference, move to a collection whose member has them already, and back. */
 const MOVE_STEPS = (['issue', 'main'] as const).flatMap((name) => [
-  step('admin', 'move', name, 1),
-  step('admin', 'undo', name),
-  step('admin', 'move', name),
+  buildStep('admin', 'move', name, 1),
+  buildStep('admin', 'undo', name),
+  buildStep('admin', 'move', name),
 ]);
 
 export async function createClients(world: ApiWorld): Promise<Record<Role, ApiClient>> {
@@ -141,12 +143,15 @@ export async function createClients(world: ApiWorld): Promise<Record<Role, ApiCl
 }
 
 /** @param hookRuns grows each time the deletion hooks run */
-export async function checkRandomChanges(context: Stage, hookRuns: readonly unknown[]): Promise<void> {
+export async function checkRandomChanges(
+  context: ChangeTestContext,
+  hookRuns: readonly unknown[],
+): Promise<void> {
   const { world } = context;
   const clients = await createClients(world);
-  const run = async (steps: Step[]) => {
-    const scenario = await openScene(context);
-    const assertNoLeaks = createSecretWatch();
+  const run = async (steps: ChangeStep[]) => {
+    const scenario = await createScenario(context);
+    const assertNoLeaks = createSecretLeakCheck();
     let before = await scenario.read();
     const startClock = scenario.clock();
     const expected: string[] = [];
@@ -154,16 +159,17 @@ export async function checkRandomChanges(context: Stage, hookRuns: readonly unkn
       const hooksBefore = hookRuns.length;
       // Nothing records that two encryptions of a whole secret are equal, so a restore must report any other one.
       const isRestore = step.kind === 'undo' || step.kind === 'restoreScope';
-      const toComparableState = (state: State) => (isRestore ? withCiphertexts(context, state) : state);
+      const toComparableState = (state: ChangeModelState) =>
+        isRestore ? withCiphertexts(context, state) : state;
       const comparableBefore = await toComparableState(before);
       const { isAccepted, mayBreak, foreseen: prediction } = await scenario.take(step, clients[step.role]);
       const after = await scenario.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
       const isDeletion = isAccepted && step.kind === 'renameMinion';
       assert.equal(hookRuns.length - hooksBefore, Number(isDeletion), 'the hooks run once for each deletion');
-      assertNoLeaks(before, after, RIGHTS[step.role]);
+      assertNoLeaks(before, after, RIGHTS_BY_ROLE[step.role]);
       if (!mayBreak)
-        assert.deepEqual(newlyFailing(before, after), [], 'a door that refuses has broken a merge');
+        assert.deepEqual(findNewlyFailing(before, after), [], 'a door that refuses has broken a merge');
       assert.equal(prediction.isAccepted, isAccepted, 'the preview and the write disagree');
       if (isAccepted) assertEffects(comparableBefore, await toComparableState(after), prediction.effects);
       const isImport = step.way === 'import' && (step.kind === 'write' || step.kind === 'copy');
@@ -175,18 +181,24 @@ export async function checkRandomChanges(context: Stage, hookRuns: readonly unkn
   };
   await fc.assert(
     fc.asyncProperty(
-      fc.array(anyStep, isSoakTest ? { minLength: 20, maxLength: 30 } : { minLength: 10, maxLength: 10 }),
+      fc.array(
+        arbitraryStep,
+        isSoakTest ? { minLength: 20, maxLength: 30 } : { minLength: 10, maxLength: 10 },
+      ),
       run,
     ),
     {
       examples: [[[...BANNER_LEAK_STEPS, ...ENTRY_POINT_STEPS]], [MOVE_STEPS]],
-      numRuns: 2 + generatedCases(20, 10),
+      numRuns: 2 + getCaseCount(20, 10),
       endOnFailure: true,
     },
   );
 }
 
-async function withCiphertexts({ store }: Stage, state: State): Promise<State> {
+async function withCiphertexts(
+  { store }: ChangeTestContext,
+  state: ChangeModelState,
+): Promise<ChangeModelState> {
   const stored = await store.pickPillars({ pid: state.pillars.map(({ pid }) => pid) });
   const getCiphertext = (pid: string) =>
     Object(stored.find((pillar) => pillar.pid === pid)?.value).$enc?.ct_b64;
@@ -197,11 +209,15 @@ async function withCiphertexts({ store }: Stage, state: State): Promise<State> {
 }
 
 /** Fails unless the effects match the difference that the model predicts. */
-function assertEffects(before: State, after: State, effects: Effects | undefined): void {
+function assertEffects(
+  before: ChangeModelState,
+  after: ChangeModelState,
+  effects: Effects | undefined,
+): void {
   const broken = effects?.broken.flatMap(({ minions }) => minions) ?? [];
-  for (const key of newlyFailing(before, after))
+  for (const key of findNewlyFailing(before, after))
     assert.ok(broken.includes(key), `the preview has missed ${key}`);
-  for (const [key, difference] of differenceOf(before, after, SECRET_MASK)) {
+  for (const [key, difference] of diffMergedPillars(before, after, SECRET_MASK)) {
     assert.ok(!broken.includes(key), `the preview says that ${key} breaks`);
     // The model merges only values.
     const rows = (effects?.changes ?? []).filter(
@@ -214,11 +230,11 @@ function assertEffects(before: State, after: State, effects: Effects | undefined
 /**
  * Returns the changes that events must announce: the pid of each changed pillar, and `minion` if any minion changed.
  */
-function listChangedSubjects(before: State, after: State): string[] {
-  const collectVersions = ({ pillars, minions }: State) =>
+function listChangedSubjects(before: ChangeModelState, after: ChangeModelState): string[] {
+  const collectVersions = ({ pillars, minions }: ChangeModelState) =>
     new Set([
       ...pillars.map(({ pid, clock }) => `${pid} ${clock}`),
-      ...minions.map((minion) => `minion ${keyOf(minion)} ${minion.clock}`),
+      ...minions.map((minion) => `minion ${getMinionKey(minion)} ${minion.clock}`),
     ]);
   return [...collectVersions(before).symmetricDifference(collectVersions(after))].map((version) =>
     version.replace(/ .*/u, ''),
@@ -243,14 +259,14 @@ function readEvents({ bus }: ApiWorld, startClock: number, endClock: number): Pr
  * Creates two collections with two minions and the initial pillars, plus a third minion with its own pillar.
  * @param guard if given, protects the second collection. `approver` is a client of the user `lead`
  */
-export async function openScene(
-  { world: { admin }, masters, store }: Stage,
+export async function createScenario(
+  { world: { admin }, masters, store }: ChangeTestContext,
   guard?: { approver: ApiClient; trusted: string[] },
 ) {
   const sendOk = async (method: string, url: string, body?: object, headers?: Record<string, string>) => {
     const response = await sendPlain(admin, method, url, body, headers);
-    assert.ok(response.status < 300, JSON.stringify(plain(response)));
-    return plain(response);
+    assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
+    return toPlainBody(response);
   };
   const prefix = randomUUID().slice(0, 8);
   const ids = [`${prefix}-a`, `${prefix}-b`] as const;
@@ -273,10 +289,10 @@ export async function openScene(
     name: 'own',
     value: 1,
   });
-  const versions = new Map<string, Pillar[]>();
+  const versions = new Map<string, ChangeModelPillar[]>();
   for (const [name, content] of Object.entries(INITIAL_PILLARS))
     versions.set(name, [
-      (await sendOk('POST', '/pillars', { ...inCollection(ids[0]), name, ...content })) as Pillar,
+      (await sendOk('POST', '/pillars', { ...inCollection(ids[0]), name, ...content })) as ChangeModelPillar,
     ]);
   if (guard !== undefined)
     await sendOk(
@@ -288,16 +304,16 @@ export async function openScene(
   const initialPillars = [...versions.values()].flat();
   const scopes = ids.map((id) => String(initialPillars[0]?.pillarenv).replace(ids[0], id));
   const clocks = new Set<number>();
-  let state: State;
+  let state: ChangeModelState;
 
-  async function read(): Promise<State> {
-    const pillars = (await sendOk('POST', '/pillars/search', { scopes })).items as Pillar[];
+  async function read(): Promise<ChangeModelState> {
+    const pillars = (await sendOk('POST', '/pillars/search', { scopes })).items as ChangeModelPillar[];
     for (const history of versions.values()) {
       const current = pillars.find(({ pid }) => pid === history[0]?.pid);
       if (current !== undefined && current.clock !== history.at(-1)?.clock) history.push(current);
     }
     clocks.add(Math.max(...[...versions.values()].flat().map(({ clock }) => clock)));
-    const minions = (await sendOk('GET', `/minions?search=${prefix}`)).items as Minion[];
+    const minions = (await sendOk('GET', `/minions?search=${prefix}`)).items as ChangeModelMinion[];
     // Leave out each minion's state, which changes without a write. The clock changes with any of its other fields.
     state = {
       pillars,
@@ -327,20 +343,21 @@ export async function openScene(
     return result;
   }
 
-  async function runStep({ kind, name, pick, way }: Step, client: ApiClient): Promise<StepResult> {
+  async function runStep({ kind, name, pick, way }: ChangeStep, client: ApiClient): Promise<StepResult> {
     const choose = <T>(options: readonly T[]) => options[pick % options.length] as T;
     const history = versions.get(name) ?? [];
-    const last = history.at(-1) as Pillar;
+    const last = history.at(-1) as ChangeModelPillar;
     const url = `/pillars/${last.pid}`;
     const minion = choose(state.minions);
     const minionUrl = `/masters/${minion.master}/minions/${minion.id}`;
-    const isMinionChange = kind === 'deleteMinion' || KINDS.indexOf(kind) >= KINDS.indexOf('join');
+    const isMinionChange =
+      kind === 'deleteMinion' || CHANGE_KINDS.indexOf(kind) >= CHANGE_KINDS.indexOf('join');
     const isForced = way === 'force' && !isMinionChange;
     const attempt = (method: string, path: string, body?: object, headers?: Record<string, string>) =>
       runWithClockCheck(async () => {
         const response = await sendPlain(client, method, path, body, { ...REASON, ...headers });
-        assert.ok(response.status < 500, JSON.stringify(plain(response)));
-        return { isAccepted: response.status < 300, id: response.status === 202 && plain(response).id };
+        assert.ok(response.status < 500, JSON.stringify(toPlainBody(response)));
+        return { isAccepted: response.status < 300, id: response.status === 202 && toPlainBody(response).id };
       });
     /** A proposal serves as the preview. Then it is either applied, or closed in favor of a direct write. */
     const send = async (

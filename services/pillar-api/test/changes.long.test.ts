@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  readAuditRecords,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 type Event = { name: string; id: string; data: { clock?: number; changed?: string[]; code?: string } };
 type Listener = AsyncDisposable & { events: Event[]; ended: Promise<void>; auditId: string | null };
@@ -48,7 +55,7 @@ const listChangedKeys = ({ events }: Listener) => events.flatMap(({ data }) => d
 describe('the change stream', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld({ env: { CHANGES_POLL_MS: '20' } });
+    world = await startApiWorld({ env: { CHANGES_POLL_MS: '20' } });
     await sendPlain(world.admin, 'POST', '/collections', { id: 'web', name: 'Web' });
     await sendPlain(world.admin, 'POST', '/collections', { id: 'db', name: 'Db' });
   });
@@ -115,7 +122,7 @@ describe('the change stream', () => {
 
   test('scoped roles see only changes within their scope', async () => {
     const body = { sub: 'sam', scoped_roles: [{ role: 'viewer', collections: ['web'] }] };
-    const { token } = plain(await sendPlain(world.admin, 'POST', '/tokens', body)) as { token: string };
+    const { token } = toPlainBody(await sendPlain(world.admin, 'POST', '/tokens', body)) as { token: string };
     await using sam = await listen(world.api.url, token);
     await write('hidden');
     await write('hidden', inCollection('db'));
@@ -147,7 +154,7 @@ describe('the change stream', () => {
   test('the audit record is at stage ResponseStarted while the stream is open, and completes when it closes', async () => {
     const reader = await listen(world.api.url, world.adminToken);
     const readStages = async () =>
-      (await auditRecords(world.bus))
+      (await readAuditRecords(world.bus))
         .filter(({ auditID }) => auditID === reader.auditId)
         .map(({ stage }) => stage);
     await waitFor('it', async () => (await readStages()).includes('ResponseStarted') || undefined);

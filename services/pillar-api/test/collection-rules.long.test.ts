@@ -7,11 +7,11 @@ import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
-  etagOfAnswer,
-  plain,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 const DEBIAN = { field: 'os.name', op: 'eq', value: 'Debian' };
@@ -19,7 +19,7 @@ const DEBIAN = { field: 'os.name', op: 'eq', value: 'Debian' };
 describe('collections with a rule', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld({ start: inProcess });
+    world = await startApiWorld({ start: inProcess });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     for (const id of ['debian', 'edge', 'named']) {
       await sendPlain(world.admin, 'POST', '/collections', { id, name: id });
@@ -38,20 +38,20 @@ describe('collections with a rule', () => {
     const etag = (await world.admin.send('GET', url)).headers.get('etag');
     const condition: Record<string, string> = etag === null ? { 'if-none-match': '*' } : { 'if-match': etag };
     const response = await sendPlain(world.admin, 'PUT', url, { collections }, condition);
-    assert.ok(response.status < 300, JSON.stringify(plain(response)));
-    return plain(response);
+    assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
+    return toPlainBody(response);
   };
   const sendInventory = (id: string, facts: object) =>
     sendPlain(world.admin, 'POST', '/inventories', { master: 'm1', minion_id: id, ...facts });
   const fetchMemberships = async (id: string) => {
-    const { collections, rule_collections = [] } = plain(
+    const { collections, rule_collections = [] } = toPlainBody(
       await world.admin.send('GET', `/masters/m1/minions/${id}`),
     );
     return { named: collections, ruled: rule_collections };
   };
   const fetchMembers = async (collection: string) => {
     const response = await world.admin.send('GET', `/masters/m1/minions?collection=${collection}`);
-    return (plain(response).items as { id: string }[]).map(({ id }) => id);
+    return (toPlainBody(response).items as { id: string }[]).map(({ id }) => id);
   };
 
   test('setting a rule adds every matching minion, and removing the rule removes them', async () => {
@@ -63,16 +63,16 @@ describe('collections with a rule', () => {
     await sendInventory('pending-1', { os: { name: 'Debian' } });
     const setResponse = await setRule('debian', DEBIAN);
     assert.equal(setResponse.status, 200);
-    assert.deepEqual(plain(setResponse).rule, DEBIAN);
+    assert.deepEqual(toPlainBody(setResponse).rule, DEBIAN);
     assert.deepEqual(await fetchMembers('debian'), ['web-1']);
     assert.deepEqual(await fetchMemberships('web-1'), { named: ['named'], ruled: ['debian'] });
     // A rename keeps the rule.
     const renamed = await send('PATCH', '/collections/debian', { name: 'Debian' });
-    assert.deepEqual(plain(renamed).rule, DEBIAN);
+    assert.deepEqual(toPlainBody(renamed).rule, DEBIAN);
     await setRule('debian', { ...DEBIAN, op: 'ne' });
     assert.deepEqual(await fetchMembers('debian'), ['db-1']);
     const deleteResponse = await send('DELETE', '/collections/debian/rule');
-    assert.equal(plain(deleteResponse).rule, undefined);
+    assert.equal(toPlainBody(deleteResponse).rule, undefined);
     assert.deepEqual(await fetchMembers('debian'), []);
   });
 
@@ -91,17 +91,17 @@ describe('collections with a rule', () => {
         { field: 'minion_id', op: 'eq', value: 'mute-1' },
       ],
     };
-    assert.deepEqual(plain(await preview(otherRule)), {
+    assert.deepEqual(toPlainBody(await preview(otherRule)), {
       matching: toMinionSummary('db-1', 'mute-1'),
       joining: toMinionSummary('db-1'),
       leaving: toMinionSummary('web-1'),
     });
-    assert.deepEqual(plain(await preview(DEBIAN)), {
+    assert.deepEqual(toPlainBody(await preview(DEBIAN)), {
       matching: toMinionSummary('web-1'),
       joining: toMinionSummary(),
       leaving: toMinionSummary(),
     });
-    assert.deepEqual(plain(await preview(null)), {
+    assert.deepEqual(toPlainBody(await preview(null)), {
       matching: toMinionSummary(),
       joining: toMinionSummary(),
       leaving: toMinionSummary('web-1'),
@@ -146,16 +146,16 @@ describe('collections with a rule', () => {
 
   test('an invalid rule is rejected and changes nothing', async () => {
     await sendInventory('web-1', { os: { name: 'Debian' } });
-    const before = plain(await world.admin.send('GET', '/collections/debian'));
+    const before = toPlainBody(await world.admin.send('GET', '/collections/debian'));
     for (const badRule of [{}, { field: 'kernel', op: 'exists' }, { ...DEBIAN, op: 'regex' }, { all: [] }]) {
       const response = await setRule('debian', badRule);
-      assert.equal(response.status, 422, JSON.stringify(plain(response)));
+      assert.equal(response.status, 422, JSON.stringify(toPlainBody(response)));
     }
     const url = '/collections/debian/rule';
     assertProblem(await sendPlain(world.admin, 'PUT', url, DEBIAN), 428, 'precondition_required');
     const stale = { 'if-match': '"other"' };
     assertProblem(await sendPlain(world.admin, 'PUT', url, DEBIAN, stale), 412, 'precondition_failed');
-    assert.deepEqual(plain(await world.admin.send('GET', '/collections/debian')), before);
+    assert.deepEqual(toPlainBody(await world.admin.send('GET', '/collections/debian')), before);
     assertProblem(await send('DELETE', '/collections/debian'), 409, 'conflict');
   });
 
@@ -187,7 +187,7 @@ describe('collections with a rule', () => {
   test("a minion's ETag covers all its memberships", async () => {
     await sendInventory('web-1', { os: { name: 'Debian' } });
     const url = '/masters/m1/minions/web-1';
-    const etag = etagOfAnswer(await world.admin.send('GET', url));
+    const etag = requireEtag(await world.admin.send('GET', url));
     await sendInventory('web-1', { os: { name: 'Ubuntu' } });
     const staleResponse = await sendPlain(world.admin, 'PUT', url, { collections: [] }, { 'if-match': etag });
     assertProblem(staleResponse, 412, 'precondition_failed');
@@ -205,7 +205,8 @@ describe('collections with a rule', () => {
       assert.equal(response.status, 200, text);
       return text;
     };
-    const fetchRule = async (id: string) => plain(await world.admin.send('GET', `/collections/${id}`)).rule;
+    const fetchRule = async (id: string) =>
+      toPlainBody(await world.admin.send('GET', `/collections/${id}`)).rule;
     const combinedRule = { all: [DEBIAN, { field: 'properties.load', op: 'eq', value: 1.5 }] };
     await sendPlain(world.admin, 'POST', '/collections', { id: 'carried', name: 'carried' });
     assert.equal((await setRule('carried', combinedRule)).status, 200);
@@ -247,12 +248,12 @@ describe('collections with a rule', () => {
       });
       return [response.status, await response.text()] as const;
     };
-    const before = plain(await world.admin.send('GET', '/collections/debian'));
+    const before = toPlainBody(await world.admin.send('GET', '/collections/debian'));
     for (const rule of ['web', {}, { field: 'kernel', op: 'exists' }, { all: [] }]) {
       const [status, text] = await tryImport(buildBody(rule));
       assert.equal(status, 422, text);
       assert.match(text, /line 1: rule.*nothing was imported/u);
     }
-    assert.deepEqual(plain(await world.admin.send('GET', '/collections/debian')), before);
+    assert.deepEqual(toPlainBody(await world.admin.send('GET', '/collections/debian')), before);
   });
 });

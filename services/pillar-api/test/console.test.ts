@@ -4,7 +4,7 @@ import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, startWorld } from './support.ts';
+import { type ApiWorld, startApiWorld } from './support.ts';
 
 const resources = new AsyncDisposableStack();
 let world: ApiWorld;
@@ -12,7 +12,7 @@ let codeFile: string;
 
 before(async () => {
   codeFile = path.join(resources.use(await tempDir('console')).path, 'code');
-  world = resources.use(await startWorld({ start: inProcess, env: { CONSOLE_CODE_FILE: codeFile } }));
+  world = resources.use(await startApiWorld({ start: inProcess, env: { CONSOLE_CODE_FILE: codeFile } }));
 });
 after(() => resources.disposeAsync());
 

@@ -1,11 +1,11 @@
-import { route } from '@colonnade/bus';
+import { createRoute } from '@colonnade/bus';
 import { hooksRun } from '@colonnade/contracts';
 import type { ApiWorld } from './support.ts';
 
 /** Answers in place of hook-runner, and returns a list that gains the subject of each run of the deletion hooks. */
-export async function serveHooks({ bus }: ApiWorld): Promise<string[]> {
+export async function serveFakeHooks({ bus }: ApiWorld): Promise<string[]> {
   const subjects: string[] = [];
-  const run = route(hooksRun, async ({ subject }) => {
+  const run = createRoute(hooksRun, async ({ subject }) => {
     subjects.push(subject);
     return { status: 'ok' as const, results: [], not_run: [] };
   });

@@ -1,24 +1,24 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { route } from '@colonnade/bus';
+import { createRoute } from '@colonnade/bus';
 import { ColonnadeError, eventSubject, mergerExplain } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
-import { canonicalText, orderedText, parseValue } from '@colonnade/value';
+import { parseValue, stringifyCanonical, stringifyOrdered } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
-  etagOfAnswer,
-  plain,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 describe('the estate over HTTP', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld();
+    world = await startApiWorld();
     const { admin } = world;
     const master = await sendPlain(admin, 'POST', '/masters', {
       id: 'm1',
@@ -44,14 +44,14 @@ describe('the estate over HTTP', () => {
   const create = (body: object, headers?: Record<string, string>) =>
     sendPlain(world.admin, 'POST', '/pillars', body, headers);
   const list = async (filter: object) =>
-    plain(await sendPlain(world.admin, 'POST', '/pillars/list', filter)) as {
+    toPlainBody(await sendPlain(world.admin, 'POST', '/pillars/list', filter)) as {
       items: Record<string, unknown>[];
       next_cursor: string | null;
     };
 
   test('the server resolves tgt_id and pillarenv, regardless of what the client sends', async () => {
-    const root = plain(await create({ tgt_type: 'root', name: 'r', value: 1, pillarenv: 'prod' }));
-    const minion = plain(
+    const root = toPlainBody(await create({ tgt_type: 'root', name: 'r', value: 1, pillarenv: 'prod' }));
+    const minion = toPlainBody(
       await create({
         tgt_type: 'minion',
         minion_id: 'web-1',
@@ -61,7 +61,9 @@ describe('the estate over HTTP', () => {
         pillarenv: 'base',
       }),
     );
-    const collection = plain(await create({ tgt_type: 'collection', tgt_id: 'c3', name: 'r', value: 1 }));
+    const collection = toPlainBody(
+      await create({ tgt_type: 'collection', tgt_id: 'c3', name: 'r', value: 1 }),
+    );
     const summaries = [root, minion, collection].map((pillar) => [
       pillar.tgt_type,
       pillar.tgt_id,
@@ -84,18 +86,18 @@ describe('the estate over HTTP', () => {
       parseValue(`{"tgt_type":"root","name":"kinds","value":${value}}`),
     );
     assert.equal(created.status, 201);
-    const pid = plain(created).pid;
+    const pid = toPlainBody(created).pid;
     const fetched = (await world.admin.send('GET', `/pillars/${pid}`)).value as { value: never };
-    assert.equal(canonicalText(fetched.value), canonicalText(parseValue(value)));
+    assert.equal(stringifyCanonical(fetched.value), stringifyCanonical(parseValue(value)));
     const secret = await world.admin.send(
       'POST',
       '/pillars',
       parseValue(`{"tgt_type":"root","name":"secret kinds","is_secret":true,"value":${value}}`),
     );
-    const revealed = (await world.admin.send('POST', `/pillars/${plain(secret).pid}/reveal`)).value as {
+    const revealed = (await world.admin.send('POST', `/pillars/${toPlainBody(secret).pid}/reveal`)).value as {
       value: never;
     };
-    assert.equal(canonicalText(revealed.value), canonicalText(parseValue(value)));
+    assert.equal(stringifyCanonical(revealed.value), stringifyCanonical(parseValue(value)));
   });
 
   test('creating a pillar returns the same representation as reading it afterward', async () => {
@@ -108,10 +110,10 @@ describe('the estate over HTTP', () => {
     for (const [i, content] of contents.entries()) {
       const body = parseValue(`{"tgt_type":"root","name":"as read ${i}",${content}}`);
       const created = await world.admin.call('POST', '/pillars', body);
-      const fetched = await world.admin.call('GET', `/pillars/${plain(created).pid}`);
-      assert.equal(orderedText(created.value ?? null), orderedText(fetched.value ?? null));
-      await world.admin.call('DELETE', `/pillars/${plain(created).pid}`, undefined, {
-        'if-match': etagOfAnswer(created),
+      const fetched = await world.admin.call('GET', `/pillars/${toPlainBody(created).pid}`);
+      assert.equal(stringifyOrdered(created.value ?? null), stringifyOrdered(fetched.value ?? null));
+      await world.admin.call('DELETE', `/pillars/${toPlainBody(created).pid}`, undefined, {
+        'if-match': requireEtag(created),
       });
     }
   });
@@ -126,11 +128,11 @@ describe('the estate over HTTP', () => {
       value: secret,
       is_secret: true,
     });
-    const { pid, value } = plain(created);
+    const { pid, value } = toPlainBody(created);
     assert.equal(value, '*******');
-    assert.equal(plain(await world.admin.send('GET', `/pillars/${pid}`)).value, '*******');
+    assert.equal(toPlainBody(await world.admin.send('GET', `/pillars/${pid}`)).value, '*******');
     assert.equal((await list({ minion_id: 'web-1', name: 's' })).items[0]?.value, '*******');
-    const versions = plain(await world.admin.send('GET', `/pillars/${pid}/versions`)) as {
+    const versions = toPlainBody(await world.admin.send('GET', `/pillars/${pid}/versions`)) as {
       items: { value: unknown }[];
     };
     assert.deepEqual(
@@ -138,12 +140,12 @@ describe('the estate over HTTP', () => {
       ['*******'],
     );
     const revealed = await world.admin.send('POST', `/pillars/${pid}/reveal`);
-    assert.equal(plain(revealed).value, secret);
+    assert.equal(toPlainBody(revealed).value, secret);
     assert.equal(revealed.headers.get('cache-control'), 'no-store');
     assertProblem(
       await world.admin.send(
         'POST',
-        `/pillars/${plain(await create({ tgt_type: 'root', name: 'open', value: 1 })).pid}/reveal`,
+        `/pillars/${toPlainBody(await create({ tgt_type: 'root', name: 'open', value: 1 })).pid}/reveal`,
       ),
       409,
       'conflict',
@@ -159,8 +161,8 @@ describe('the estate over HTTP', () => {
         ?.value;
     };
     const before = await readSealedValue();
-    await world.admin.send('DELETE', `/pillars/${plain(created).pid}`, undefined, {
-      'if-match': etagOfAnswer(created),
+    await world.admin.send('DELETE', `/pillars/${toPlainBody(created).pid}`, undefined, {
+      'if-match': requireEtag(created),
     });
     assert.ok(before !== undefined);
     const recreated = await world.admin.send('POST', '/pillars', {
@@ -169,10 +171,10 @@ describe('the estate over HTTP', () => {
       is_secret: true,
       value: before,
     });
-    assert.equal(recreated.status, 201, JSON.stringify(plain(recreated)));
-    assert.equal(canonicalText((await readSealedValue()) ?? null), canonicalText(before));
+    assert.equal(recreated.status, 201, JSON.stringify(toPlainBody(recreated)));
+    assert.equal(stringifyCanonical((await readSealedValue()) ?? null), stringifyCanonical(before));
     assert.equal(
-      plain(await world.admin.send('POST', `/pillars/${plain(recreated).pid}/reveal`)).value,
+      toPlainBody(await world.admin.send('POST', `/pillars/${toPlainBody(recreated).pid}/reveal`)).value,
       'cargo',
     );
   });
@@ -181,12 +183,12 @@ describe('the estate over HTTP', () => {
     const seen = new Set<string>();
     let created = await create({ tgt_type: 'root', name: 'etag', value: 1 });
     for (let round = 0; round < 3; round += 1) {
-      const first = etagOfAnswer(created);
-      const url = `/pillars/${plain(created).pid}`;
-      const second = etagOfAnswer(
+      const first = requireEtag(created);
+      const url = `/pillars/${toPlainBody(created).pid}`;
+      const second = requireEtag(
         await sendPlain(world.admin, 'PUT', url, { value: 2 }, { 'if-match': first }),
       );
-      const third = etagOfAnswer(
+      const third = requireEtag(
         await sendPlain(world.admin, 'PUT', url, { value: 1 }, { 'if-match': second }),
       );
       for (const etag of [first, second, third]) assert.ok(!seen.has(etag) && seen.add(etag));
@@ -195,7 +197,7 @@ describe('the estate over HTTP', () => {
         412,
         'precondition_failed',
       );
-      assert.equal(etagOfAnswer(await world.admin.send('GET', url)), third);
+      assert.equal(requireEtag(await world.admin.send('GET', url)), third);
       await world.admin.call('DELETE', url, undefined, { 'if-match': third });
       assertProblem(
         await sendPlain(world.admin, 'PUT', url, { value: 3 }, { 'if-match': third }),
@@ -204,26 +206,29 @@ describe('the estate over HTTP', () => {
       );
       created = await create({ tgt_type: 'root', name: 'etag', value: 1 });
     }
-    const list = `"nope.x.1", ${etagOfAnswer(created)}`;
+    const list = `"nope.x.1", ${requireEtag(created)}`;
     assert.equal(
-      (await world.admin.send('DELETE', `/pillars/${plain(created).pid}`, undefined, { 'if-match': list }))
-        .status,
+      (
+        await world.admin.send('DELETE', `/pillars/${toPlainBody(created).pid}`, undefined, {
+          'if-match': list,
+        })
+      ).status,
       204,
     );
   });
 
   test('the history of a pillar outlives it', async () => {
     const created = await create({ tgt_type: 'root', name: 'history', value: 'a' });
-    const url = `/pillars/${plain(created).pid}`;
+    const url = `/pillars/${toPlainBody(created).pid}`;
     const put = await sendPlain(
       world.admin,
       'PUT',
       url,
       { value: 'b' },
-      { 'if-match': etagOfAnswer(created) },
+      { 'if-match': requireEtag(created) },
     );
-    await world.admin.call('DELETE', url, undefined, { 'if-match': etagOfAnswer(put) });
-    const { items } = plain(await world.admin.send('GET', `${url}/versions`)) as {
+    await world.admin.call('DELETE', url, undefined, { 'if-match': requireEtag(put) });
+    const { items } = toPlainBody(await world.admin.send('GET', `${url}/versions`)) as {
       items: { op: string; value: string }[];
     };
     assert.deepEqual(
@@ -235,7 +240,7 @@ describe('the estate over HTTP', () => {
       ],
     );
     const fetchPage = async (query: string) =>
-      plain(await world.admin.send('GET', `${url}/versions?${query}`)) as {
+      toPlainBody(await world.admin.send('GET', `${url}/versions?${query}`)) as {
         items: { op: string }[];
         next_cursor: string | null;
       };
@@ -330,7 +335,7 @@ describe('the estate over HTTP', () => {
 
   test('a collection lists its ancestors, inherits its owner, can move, and can be deleted only when unused', async () => {
     const url = '/collections/c3';
-    const fetched = plain(await world.admin.send('GET', url)) as {
+    const fetched = toPlainBody(await world.admin.send('GET', url)) as {
       ancestors: { id: string }[];
       owner: string;
     };
@@ -343,7 +348,7 @@ describe('the estate over HTTP', () => {
       name: 'x',
       parent_id: 'c3',
     });
-    assert.equal(plain(child).owner, 'bootstrap-admin');
+    assert.equal(toPlainBody(child).owner, 'bootstrap-admin');
     assertProblem(
       await sendPlain(world.admin, 'POST', '/collections', { name: 'x', parent_id: 'c3', owner: 'ed' }),
       422,
@@ -355,15 +360,15 @@ describe('the estate over HTTP', () => {
       'PATCH',
       '/collections/c4',
       { parent_id: null, name: 'y' },
-      { 'if-match': etagOfAnswer(child) },
+      { 'if-match': requireEtag(child) },
     );
-    assert.deepEqual([plain(moved).parent_id, plain(moved).name], [null, 'y']);
+    assert.deepEqual([toPlainBody(moved).parent_id, toPlainBody(moved).name], [null, 'y']);
     const deleted = await world.admin.send('DELETE', url, undefined, {
-      'if-match': etagOfAnswer(await world.admin.send('GET', url)),
+      'if-match': requireEtag(await world.admin.send('GET', url)),
     });
     assertProblem(deleted, 409, 'conflict');
     assert.equal(
-      (await world.admin.send('DELETE', '/collections/c4', undefined, { 'if-match': etagOfAnswer(moved) }))
+      (await world.admin.send('DELETE', '/collections/c4', undefined, { 'if-match': requireEtag(moved) }))
         .status,
       204,
     );
@@ -373,9 +378,9 @@ describe('the estate over HTTP', () => {
     const crossOwnerMove = await sendPlain(
       world.admin,
       'PATCH',
-      `/collections/${plain(other).id}`,
+      `/collections/${toPlainBody(other).id}`,
       { parent_id: 'c1' },
-      { 'if-match': etagOfAnswer(other) },
+      { 'if-match': requireEtag(other) },
     );
     assertProblem(crossOwnerMove, 409, 'conflict', 'owner');
   });
@@ -383,37 +388,40 @@ describe('the estate over HTTP', () => {
   test("a collection's pillars can be found through the collection, and are named in conflicts", async () => {
     await sendPlain(world.admin, 'POST', '/collections', { id: 'found', name: 'found' });
     const pillar = { tgt_type: 'collection', collection_id: 'found', name: 'lost' };
-    const { pid } = plain(await create({ ...pillar, value: 'canary-in-found', is_secret: true }));
+    const { pid } = toPlainBody(await create({ ...pillar, value: 'canary-in-found', is_secret: true }));
     const duplicate = await create({ ...pillar, value: 1 });
     assertProblem(duplicate, 409, 'already_exists');
-    assert.ok(String(plain(duplicate).detail).endsWith(`: /pillars/${pid}`));
+    assert.ok(String(toPlainBody(duplicate).detail).endsWith(`: /pillars/${pid}`));
     const fetched = await world.admin.send('GET', '/collections/found');
-    assert.deepEqual(plain(fetched).pillars, [{ pid, name: 'lost', is_secret: true }]);
-    assert.equal(plain(fetched).pillars_more, false);
+    assert.deepEqual(toPlainBody(fetched).pillars, [{ pid, name: 'lost', is_secret: true }]);
+    assert.equal(toPlainBody(fetched).pillars_more, false);
     const refusedDeletion = await world.admin.send('DELETE', '/collections/found', undefined, {
-      'if-match': etagOfAnswer(fetched),
+      'if-match': requireEtag(fetched),
     });
     assertProblem(refusedDeletion, 409, 'conflict');
-    assert.match(String(plain(refusedDeletion).detail), /has pillars: GET \/collections\/found names/u);
+    assert.match(String(toPlainBody(refusedDeletion).detail), /has pillars: GET \/collections\/found names/u);
     const inUse = { kind: 'collection', obstacle: 'pillars', summary: 'the collection has pillars' };
-    assert.deepEqual([plain(refusedDeletion).reason, plain(refusedDeletion).details], ['in_use', inUse]);
+    assert.deepEqual(
+      [toPlainBody(refusedDeletion).reason, toPlainBody(refusedDeletion).details],
+      ['in_use', inUse],
+    );
     const refused = await sendPlain(world.admin, 'POST', '/pillars/list', { tgt_type: 'collection' });
-    assert.match(String(plain(refused).detail), /^tgt_type: must be .*GET \/collections\/\{id\}/u);
+    assert.match(String(toPlainBody(refused).detail), /^tgt_type: must be .*GET \/collections\/\{id\}/u);
   });
 
   test('a minion keeps the order of its collections, and a master with minions cannot be deleted', async () => {
     const url = '/masters/m1/minions/web-1';
     const fetched = await world.admin.send('GET', url);
-    assert.deepEqual(plain(fetched).collections, ['c1', 'c3']);
+    assert.deepEqual(toPlainBody(fetched).collections, ['c1', 'c3']);
     assertProblem(await putMinion('web-1', [], { 'if-none-match': '*' }), 412, 'precondition_failed');
-    const put = await putMinion('web-1', ['c3', 'c1'], { 'if-match': etagOfAnswer(fetched) });
-    assert.deepEqual([put.status, plain(put).collections], [200, ['c3', 'c1']]);
+    const put = await putMinion('web-1', ['c3', 'c1'], { 'if-match': requireEtag(fetched) });
+    assert.deepEqual([put.status, toPlainBody(put).collections], [200, ['c3', 'c1']]);
     assertProblem(
-      await putMinion('new', [], { 'if-match': etagOfAnswer(fetched) }),
+      await putMinion('new', [], { 'if-match': requireEtag(fetched) }),
       412,
       'precondition_failed',
     );
-    const members = plain(await world.admin.send('GET', '/masters/m1/minions?collection=c3')) as {
+    const members = toPlainBody(await world.admin.send('GET', '/masters/m1/minions?collection=c3')) as {
       items: { id: string }[];
     };
     assert.deepEqual(
@@ -421,25 +429,25 @@ describe('the estate over HTTP', () => {
       ['web-1'],
     );
     assertProblem(
-      await world.admin.send('DELETE', url, undefined, { 'if-match': etagOfAnswer(put) }),
+      await world.admin.send('DELETE', url, undefined, { 'if-match': requireEtag(put) }),
       409,
       'conflict',
     );
     const master = await world.admin.send('GET', '/masters/m1');
     assertProblem(
-      await world.admin.send('DELETE', '/masters/m1', undefined, { 'if-match': etagOfAnswer(master) }),
+      await world.admin.send('DELETE', '/masters/m1', undefined, { 'if-match': requireEtag(master) }),
       409,
       'conflict',
     );
     const unusualId = 'mínion %2F "1"';
     const created = await putMinion(unusualId, [], { 'if-none-match': '*' });
     const response = await world.admin.send('GET', created.headers.get('location') ?? '');
-    assert.equal(plain(response).id, unusualId);
+    assert.equal(toPlainBody(response).id, unusualId);
   });
 
   test('registering a master returns everything a Salt admin needs, and its token can be replaced', async () => {
     const created = await sendPlain(world.admin, 'POST', '/masters', { id: 'm2', token_lifetime_s: 3600 });
-    const { token, bridge, token_ids } = plain(created) as {
+    const { token, bridge, token_ids } = toPlainBody(created) as {
       token: { jti: string; token: string };
       bridge: { redis_user: string; redis_password: string; redis_acl_rules: string[] };
       token_ids: string[];
@@ -453,21 +461,21 @@ describe('the estate over HTTP', () => {
       'already_exists',
       'id',
     );
-    const nextToken = plain(await world.admin.send('POST', '/masters/m2/tokens')) as { jti: string };
+    const nextToken = toPlainBody(await world.admin.send('POST', '/masters/m2/tokens')) as { jti: string };
     assert.equal((await world.admin.send('DELETE', `/masters/m2/tokens/${token.jti}`)).status, 204);
     assertProblem(await world.admin.send('DELETE', `/masters/m2/tokens/${token.jti}`), 404, 'not_found');
     const current = await world.admin.send('GET', '/masters/m2');
-    assert.deepEqual(plain(current).token_ids, [nextToken.jti]);
+    assert.deepEqual(toPlainBody(current).token_ids, [nextToken.jti]);
     const put = await sendPlain(
       world.admin,
       'PUT',
       '/masters/m2',
       { envs: ['qa'], on_unknown_minion: 'refuse' },
-      { 'if-match': etagOfAnswer(current) },
+      { 'if-match': requireEtag(current) },
     );
-    assert.deepEqual([plain(put).envs, plain(put).token_ids], [['qa'], [nextToken.jti]]);
+    assert.deepEqual([toPlainBody(put).envs, toPlainBody(put).token_ids], [['qa'], [nextToken.jti]]);
     assert.equal(
-      (await world.admin.send('DELETE', '/masters/m2', undefined, { 'if-match': etagOfAnswer(put) })).status,
+      (await world.admin.send('DELETE', '/masters/m2', undefined, { 'if-match': requireEtag(put) })).status,
       204,
     );
   });
@@ -482,7 +490,7 @@ describe('the estate over HTTP', () => {
   test('events describe what happened and never contain a value', async () => {
     const canary = 'canary-in-an-event';
     const created = await create({ tgt_type: 'root', name: 'evented', value: canary });
-    const subject = `/pillars/${plain(created).pid}`;
+    const subject = `/pillars/${toPlainBody(created).pid}`;
     const event = await waitFor('the event', async () => {
       const messages = await readStream(world.bus, 'EVENTS');
       return messages.find((message) => message.data.includes(subject));
@@ -491,8 +499,8 @@ describe('the estate over HTTP', () => {
     assert.ok(!event.data.includes(canary));
     const { data, clock, type } = JSON.parse(event.data.toString()) as Record<string, unknown>;
     assert.equal(type, 'colonnade.pillar.created.v1');
-    assert.equal(clock, String(plain(created).clock));
-    const { tgt_type, tgt_id, pillarenv, pid } = plain(created);
+    assert.equal(clock, String(toPlainBody(created).clock));
+    const { tgt_type, tgt_id, pillarenv, pid } = toPlainBody(created);
     assert.deepEqual(data, { is_secret: false, name: 'evented', pid, pillarenv, tgt_id, tgt_type });
   });
 
@@ -503,7 +511,7 @@ describe('the estate over HTTP', () => {
   test('an explanation that is too large for a message suggests an alternative that works', async () => {
     const merger = await world.bus.as('pillar-merger');
     const target = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
-    const created = plain(await create({ tgt_type: 'root', name: 'large', value: 1 }));
+    const created = toPlainBody(await create({ tgt_type: 'root', name: 'large', value: 1 }));
     const keys = ['open', 'secret'].map((name) => ({
       name,
       is_secret: name === 'secret',
@@ -511,7 +519,7 @@ describe('the estate over HTTP', () => {
       winner: { pid: String(created.pid), ...target },
       overrode: [],
     }));
-    const tooLarge = route(mergerExplain, async ({ omit_values, pillarenv, ...request }) => {
+    const tooLarge = createRoute(mergerExplain, async ({ omit_values, pillarenv, ...request }) => {
       if (omit_values !== true)
         throw new ColonnadeError('too_large', 'the answer is too large for one message');
       return { clock: Number(created.clock), ...request, pillarenv, scopes: ['base'], keys };
@@ -519,9 +527,9 @@ describe('the estate over HTTP', () => {
     await merger.serve({ name: 'pillar-merger', version: '0.1.0', description: 'test' }, [tooLarge]);
     const response = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1');
     assertProblem(response, 422, 'unprocessable', 'values');
-    assert.match(String(plain(response).detail), /over 4 MiB: ask with values=omit/u);
+    assert.match(String(toPlainBody(response).detail), /over 4 MiB: ask with values=omit/u);
     const shortResponse = await world.admin.send('GET', '/explain?master=m1&minion_id=web-1&values=omit');
-    const values = (plain(shortResponse).keys as { value: unknown }[]).map(({ value }) => value);
+    const values = (toPlainBody(shortResponse).keys as { value: unknown }[]).map(({ value }) => value);
     assert.deepEqual([shortResponse.status, values], [200, [null, null]]);
   });
 
@@ -537,8 +545,8 @@ describe('the estate over HTTP', () => {
       assert.equal(await response.text(), '');
       return response;
     };
-    const response = await head(`/pillars/${plain(created).pid}`);
-    assert.deepEqual([response.status, response.headers.get('etag')], [200, etagOfAnswer(created)]);
+    const response = await head(`/pillars/${toPlainBody(created).pid}`);
+    assert.deepEqual([response.status, response.headers.get('etag')], [200, requireEtag(created)]);
     const statuses = [];
     for (const path of ['/pillars/nothing', '/nowhere', '/masters', '/metrics', '/readyz', '/pillars/list'])
       statuses.push((await head(path)).status);

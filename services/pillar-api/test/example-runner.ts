@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { ApiAnswer } from '@colonnade/embedded';
+import type { ApiClientResponse } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
-import { stackForTests } from '../../../test/support/stack.ts';
+import { startTestStack } from '../../../test/support/stack.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { fillBody } from '../src/openapi/build.ts';
-import type { Step } from './examples.ts';
+import { fillPlaceholders } from '../src/openapi/build.ts';
+import type { ExampleStep } from './examples.ts';
 import { startOidcIssuer } from './oidc-issuer.ts';
-import { plain, sendPlain } from './support.ts';
+import { sendPlain, toPlainBody } from './support.ts';
 
 export type ExampleRunner = Awaited<ReturnType<typeof startExampleRunner>>;
 
@@ -34,16 +34,16 @@ export async function startExampleRunner(storeEnv: Record<string, string> = {}) 
     OIDC_ROLES_FILE: rolesFile,
     ...storeEnv,
   };
-  const stack = resources.use(await stackForTests({ env, exchangePort: 0 }));
+  const stack = resources.use(await startTestStack({ env, exchangePort: 0 }));
   /** Values saved by earlier examples. */
   const savedValues = new Map<string, unknown>();
 
   const interpolate = (text: string) =>
     text.replace(/\$(\w+)/gu, (_, name: string) => String(savedValues.get(name) ?? ''));
-  const buildPath = (route: string, { example: { params = {} } }: Step) =>
+  const buildPath = (route: string, { example: { params = {} } }: ExampleStep) =>
     route.replace(/:(\w+)/gu, (_, name: string) => encodeURIComponent(interpolate(params[name] ?? '')));
 
-  async function buildConditionHeaders(step: Step): Promise<Record<string, string>> {
+  async function buildConditionHeaders(step: ExampleStep): Promise<Record<string, string>> {
     const { ifMatch } = step.operation;
     if (step.example.ifNoneMatch) return { 'if-none-match': '*' };
     if (ifMatch === undefined) return {};
@@ -52,7 +52,7 @@ export async function startExampleRunner(storeEnv: Record<string, string> = {}) 
     };
   }
 
-  async function send(step: Step, options: SendOptions = {}): Promise<ApiAnswer> {
+  async function send(step: ExampleStep, options: SendOptions = {}): Promise<ApiClientResponse> {
     const { method, path: route } = step.operation;
     const { text, body, bearer, query } = step.example;
     const fields = Object.entries({ ...query, ...options.query }).map(([name, value]): [string, string] => [
@@ -69,7 +69,7 @@ export async function startExampleRunner(storeEnv: Record<string, string> = {}) 
         stack.api,
         method,
         url,
-        body && fillBody(body, (name) => savedValues.get(name.slice(1))),
+        body && fillPlaceholders(body, (name) => savedValues.get(name.slice(1))),
         headers,
       );
     const init = { method, body: text.body, headers: { ...headers, 'content-type': text.type } };
@@ -78,20 +78,20 @@ export async function startExampleRunner(storeEnv: Record<string, string> = {}) 
   }
 
   /** Checks an example's response and saves the values that later examples need. */
-  async function finish(step: Step, firstResponse: ApiAnswer): Promise<void> {
+  async function finish(step: ExampleStep, firstResponse: ApiClientResponse): Promise<void> {
     const { name: route, status } = step.operation;
     const { refused, later, keep = {} } = step.example;
     let response = firstResponse;
     const getField = (field: string) =>
       field
         .split('.')
-        .reduce<unknown>((parent, key) => (parent as Record<string, unknown>)?.[key], plain(response));
+        .reduce<unknown>((parent, key) => (parent as Record<string, unknown>)?.[key], toPlainBody(response));
     if (later)
       await waitFor(route, async () => {
         response = await send(step);
         return response.status === status && Object.values(keep).every(getField);
       });
-    assert.equal(response.status, refused ?? status, JSON.stringify(plain(response)));
+    assert.equal(response.status, refused ?? status, JSON.stringify(toPlainBody(response)));
     for (const [name, field] of Object.entries(keep)) {
       assert.ok(['string', 'number'].includes(typeof getField(field)), `${field} of ${route}`);
       savedValues.set(name, getField(field));

@@ -1,10 +1,10 @@
-import { type Example, OPERATIONS, type Operation } from '@colonnade/contracts';
+import { OPERATIONS, type Operation, type OperationExample } from '@colonnade/contracts';
 
 /** One request: an operation and one of its examples. */
-export type Step = { operation: Operation; example: Example };
+export type ExampleStep = { operation: Operation; example: OperationExample };
 
-/** Lists every example of every operation in dependency order. See `Example`. */
-export function exampleSteps(): readonly Step[] {
+/** Lists every example of every operation in dependency order. See `OperationExample`. */
+export function listExampleSteps(): readonly ExampleStep[] {
   const operations: readonly Operation[] = OPERATIONS;
   const isDeletion = ({ method }: Operation) => method === 'DELETE';
   const waiting = [
@@ -14,7 +14,7 @@ export function exampleSteps(): readonly Step[] {
     const { example = {}, moreExamples = [] } = operation;
     return [example, ...moreExamples].map((variant) => ({ operation, example: variant }));
   });
-  const steps: Step[] = [];
+  const steps: ExampleStep[] = [];
   const savedNames = new Set<string>();
   while (waiting.length > 0) {
     const index = waiting.findIndex(({ example }) => isReady(example, savedNames, waiting));
@@ -28,9 +28,9 @@ export function exampleSteps(): readonly Step[] {
 }
 
 function isReady(
-  { keep: _, after = [], ...request }: Example,
+  { keep: _, after = [], ...request }: OperationExample,
   savedNames: ReadonlySet<string>,
-  waiting: readonly Step[],
+  waiting: readonly ExampleStep[],
 ): boolean {
   const placeholders = JSON.stringify(request).matchAll(/\$(\w+)/gu);
   return (

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { kmsRevokeIdentity, kmsSeal } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, assertProblem, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const SECRET = 'fail-closed-secret';
 const MIB = 1024 * 1024;
@@ -14,10 +14,10 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
   let pid: unknown;
 
   before(async () => {
-    world = await startWorld({ env: { OUTBOX_MAX_AGE_MS: '1000' } });
+    world = await startApiWorld({ env: { OUTBOX_MAX_AGE_MS: '1000' } });
     const created = await createSecret('kept');
     assert.equal(created.status, 201);
-    pid = plain(created).pid;
+    pid = toPlainBody(created).pid;
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -62,7 +62,7 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     ]) {
       assertProblem(response, 503, 'kms_unavailable');
       assert.ok(response.headers.get('retry-after'));
-      assert.ok(!JSON.stringify(plain(response)).includes(SECRET));
+      assert.ok(!JSON.stringify(toPlainBody(response)).includes(SECRET));
     }
     assert.equal(await readTick(), before);
     assert.equal((await createPlain('meanwhile')).status, 201);
@@ -88,12 +88,12 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
       await world.admin.send('GET', '/tokens'),
     ]) {
       assertProblem(response, 503, 'audit_unavailable');
-      assert.ok(!JSON.stringify(plain(response)).includes(SECRET));
+      assert.ok(!JSON.stringify(toPlainBody(response)).includes(SECRET));
       assert.equal(response.headers.get('location'), null);
     }
     assert.equal(await readTick(), before);
     await resizeAuditStream(16 * MIB);
-    assert.equal(plain(await reveal()).value, SECRET);
+    assert.equal(toPlainBody(await reveal()).value, SECRET);
   });
 
   test('without NATS, reads keep working, everything else is rejected, and readiness fails', async () => {
@@ -103,7 +103,7 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     for (const response of [await reveal(), await createPlain('offline'), await createSecret('offline')]) {
       assertProblem(response, 503, 'audit_unavailable');
       assert.equal(response.headers.get('retry-after'), '1');
-      assert.ok(!JSON.stringify(plain(response)).includes(SECRET));
+      assert.ok(!JSON.stringify(toPlainBody(response)).includes(SECRET));
     }
     assert.equal(await readTick(), before);
     assert.equal((await world.admin.send('GET', `/pillars/${pid}`)).status, 200);
@@ -150,7 +150,7 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     assert.equal(put.status, 201);
     const response = await pendingResponse;
     assertProblem(response, 409, 'conflict');
-    assert.match(String(plain(response).detail), /tokens were revoked.*POST \/masters/u);
+    assert.match(String(toPlainBody(response).detail), /tokens were revoked.*POST \/masters/u);
   });
 
   test('requests in flight at SIGTERM are completed', async () => {
@@ -163,11 +163,16 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
     await exited;
     assert.match(await readFile(world.api.logFile, 'utf8'), /"msg":"stopped".*\n$/u, 'it was ended by force');
     await world.api.restart();
-    assert.equal((await world.admin.send('GET', `/pillars/${plain(await pendingResponse).pid}`)).status, 200);
+    assert.equal(
+      (await world.admin.send('GET', `/pillars/${toPlainBody(await pendingResponse).pid}`)).status,
+      200,
+    );
   });
 
   test('without a KEK, saving a secret returns 500 PillarEncryptionKeyNotConfigured', async () => {
-    await using isolatedWorld = await startWorld({ kmsEnv: { PILLARS_KEK_B64: '', KMS_ROOT_KEY_B64: '' } });
+    await using isolatedWorld = await startApiWorld({
+      kmsEnv: { PILLARS_KEK_B64: '', KMS_ROOT_KEY_B64: '' },
+    });
     const response = await sendPlain(isolatedWorld.admin, 'POST', '/pillars', {
       tgt_type: 'root',
       name: 's',
@@ -175,6 +180,6 @@ describe('when a dependency is down, nothing is revealed or changed', () => {
       is_secret: true,
     });
     assertProblem(response, 500, 'key_not_configured');
-    assert.equal(plain(response).title, 'PillarEncryptionKeyNotConfigured');
+    assert.equal(toPlainBody(response).title, 'PillarEncryptionKeyNotConfigured');
   });
 });

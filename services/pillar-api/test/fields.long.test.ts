@@ -4,13 +4,13 @@ import path from 'node:path';
 import { after, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import {
-  FULL,
+  FULL_RECORDS,
   type FullRecords,
   readFullRecords,
   writeFullRecords,
 } from '../../../packages/estate-store/test/adapter-suite/fields.ts';
-import { ANY, ok, type User } from './reviewers.ts';
-import { startWorld } from './support.ts';
+import { type ApiUser, IF_MATCH_ANY, sendOk } from './reviewers.ts';
+import { startApiWorld } from './support.ts';
 
 type Fields = { [T in keyof FullRecords]?: readonly (keyof FullRecords[T])[] };
 
@@ -34,7 +34,7 @@ const NOT_PULLED: Fields = {
   schemas: ['updatedBy', 'updatedAtMs'],
 };
 
-const world = await startWorld();
+const world = await startApiWorld();
 const stack = new AsyncDisposableStack();
 stack.use(world);
 after(() => stack.disposeAsync());
@@ -56,7 +56,7 @@ async function startEmpty(name: string) {
   return { user: { url, token: world.adminToken }, store: emptyStore };
 }
 
-async function transfer({ url, token }: User, route: string, body?: string): Promise<string> {
+async function transfer({ url, token }: ApiUser, route: string, body?: string): Promise<string> {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/x-ndjson' };
   const response = await fetch(new URL(route, url), { headers, ...(body && { method: 'POST', body }) });
   const text = await response.text();
@@ -68,7 +68,7 @@ function assertFieldsPreserved(actual: FullRecords, omittedFields: Fields): void
   for (const [table, names] of Object.entries(omittedFields) as [keyof FullRecords, readonly string[]][]) {
     const pickPreservedFields = (record: object) =>
       Object.entries(record).filter(([name]) => !names.includes(name));
-    assert.deepEqual(pickPreservedFields(actual[table]), pickPreservedFields(FULL[table]), table);
+    assert.deepEqual(pickPreservedFields(actual[table]), pickPreservedFields(FULL_RECORDS[table]), table);
   }
 }
 
@@ -83,9 +83,9 @@ test('an export and an import keep every field', async () => {
 
 test('a pull and an apply keep every field', async () => {
   const empty = await startEmpty('applied');
-  await ok(empty.user, 'POST /masters', { id: 'east' });
-  await ok(empty.user, 'POST /inventories', { master: 'east', minion_id: 'web-1', hostname: 'web-1' });
-  await ok(empty.user, 'POST /repositories', { id: 'main', owns: [{ kind: 'all' }] });
+  await sendOk(empty.user, 'POST /masters', { id: 'east' });
+  await sendOk(empty.user, 'POST /inventories', { master: 'east', minion_id: 'web-1', hostname: 'web-1' });
+  await sendOk(empty.user, 'POST /repositories', { id: 'main', owns: [{ kind: 'all' }] });
   const [, ...records] = (await transfer(source, '/estate-files')).trim().split('\n');
   const [pulled = ''] = (await transfer(empty.user, '/estate-files')).split('\n');
   const { seen } = JSON.parse(pulled);
@@ -103,12 +103,17 @@ test('changing one field by an import, and back by a request, keeps the others',
     { kind: 'template', id: 'deploy', name: 'Other', schema: { type: 'object' } },
   ];
   await transfer(source, '/import?format=json', changes.map((change) => JSON.stringify(change)).join('\n'));
-  await ok(source, 'PATCH /collections/web', { name: 'Web' }, ANY);
-  await ok(source, 'PUT /masters/east', { envs: ['test'], on_unknown_minion: 'refuse' }, ANY);
-  await ok(source, 'PUT /masters/east/minions/web-1', { collections: ['top'] }, ANY);
-  await ok(source, 'PUT /services/shop', { types: [{ type: 'order.placed' }] }, ANY);
-  await ok(source, 'PUT /tasks/templates/deploy', { name: 'Deploy', schema: { type: 'object' } }, ANY);
-  await ok(source, 'PUT /repositories/main', { owns: [{ kind: 'all' }] }, ANY);
+  await sendOk(source, 'PATCH /collections/web', { name: 'Web' }, IF_MATCH_ANY);
+  await sendOk(source, 'PUT /masters/east', { envs: ['test'], on_unknown_minion: 'refuse' }, IF_MATCH_ANY);
+  await sendOk(source, 'PUT /masters/east/minions/web-1', { collections: ['top'] }, IF_MATCH_ANY);
+  await sendOk(source, 'PUT /services/shop', { types: [{ type: 'order.placed' }] }, IF_MATCH_ANY);
+  await sendOk(
+    source,
+    'PUT /tasks/templates/deploy',
+    { name: 'Deploy', schema: { type: 'object' } },
+    IF_MATCH_ANY,
+  );
+  await sendOk(source, 'PUT /repositories/main', { owns: [{ kind: 'all' }] }, IF_MATCH_ANY);
   assertFieldsPreserved(await readFullRecords(store), {
     collections: [],
     masters: [],

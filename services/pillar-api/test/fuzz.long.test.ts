@@ -13,12 +13,12 @@ import {
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { parseValue, toPlain, type Value, valuesEqual } from '@colonnade/value';
-import { assertNoSecretIn, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
-import { type EncFields, encMutants } from '../../../test/support/fuzz-enc.ts';
+import { arbitraryMutants, assertNoSecretIn, getFuzzOptions } from '../../../test/support/fuzz.ts';
+import { arbitraryEncMutants, type EncFields } from '../../../test/support/fuzz-enc.ts';
 import { fc } from '../../../test/support/property.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { startOidcIssuer } from './oidc-issuer.ts';
-import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const SECRET = 'correct horse battery staple';
 const AUDIENCE = 'colonnade';
@@ -34,7 +34,7 @@ describe('pillar-api with mutated input', () => {
     const file = path.join(resources.use(await tempDir('roles')).path, 'roles.json');
     await writeFile(file, JSON.stringify([{ group: 'admins', role: 'admin' }]));
     const oidc = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: AUDIENCE, OIDC_ROLES_FILE: file };
-    world = resources.use(await startWorld({ env: { ...oidc, DENIALS_PER_MINUTE: '1000000' } }));
+    world = resources.use(await startApiWorld({ env: { ...oidc, DENIALS_PER_MINUTE: '1000000' } }));
     issuerToken = await issuer.sign({ sub: 'olga', groups: ['admins'] });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     await sendPlain(
@@ -55,7 +55,8 @@ describe('pillar-api with mutated input', () => {
   };
   const createEnrollment = async () =>
     String(
-      plain(await sendPlain(world.admin, 'POST', '/masters/m1/enrolments', { expires_in_s: 600 })).token,
+      toPlainBody(await sendPlain(world.admin, 'POST', '/masters/m1/enrolments', { expires_in_s: 600 }))
+        .token,
     );
 
   /**
@@ -64,7 +65,7 @@ describe('pillar-api with mutated input', () => {
    */
   async function assertRejectsMutants(genuine: readonly string[], route: string) {
     const name = fc.constantFrom('authorization', 'x-colonnade-token');
-    const property = fc.asyncProperty(mutantsOf(genuine), name, async (mutant, header) => {
+    const property = fc.asyncProperty(arbitraryMutants(genuine), name, async (mutant, header) => {
       const token = toHeaderValue(mutant);
       if (genuine.includes(token) || token.length > MAX_HEADER_CHARS) return;
       const value = header === 'authorization' ? `Bearer ${token}` : token;
@@ -72,7 +73,7 @@ describe('pillar-api with mutated input', () => {
       assert.ok(status === 401 || status === 400, `${status} ${text}`);
       assertNoSecretIn(text, genuine);
     });
-    await fc.assert(property, fuzzRuns(300));
+    await fc.assert(property, getFuzzOptions(300));
   }
 
   test('rejects every mutation of every kind of bearer token, and still accepts the originals', async () => {
@@ -82,10 +83,10 @@ describe('pillar-api with mutated input', () => {
       minions,
       pillars: [],
     });
-    const { identity } = plain(created) as { identity: { token: string } };
+    const { identity } = toPlainBody(created) as { identity: { token: string } };
     const viewer = (await world.tokenOf(['viewer'])).token;
     const usedEnrollment = await createEnrollment();
-    const enrolled = plain(
+    const enrolled = toPlainBody(
       await createApiClient(world.api.url, usedEnrollment).send('POST', '/identity/enrol'),
     );
     const master = String(enrolled.token);
@@ -131,7 +132,7 @@ describe('pillar-api with mutated input', () => {
       return { status: response.status, text: await response.text() };
     };
     await fc.assert(
-      fc.asyncProperty(encMutants(fields), fc.constantFrom(...routes), async (text, route) => {
+      fc.asyncProperty(arbitraryEncMutants(fields), fc.constantFrom(...routes), async (text, route) => {
         const value = parse(text);
         // A value that is not encrypted at all is just an ordinary secret.
         if (value !== undefined && !hasEncMarker(value) && !hasNestedEncMarker(value)) return;
@@ -140,12 +141,12 @@ describe('pillar-api with mutated input', () => {
         assert.ok([400, 413, 422].includes(response.status), `${response.status} ${response.text}`);
         assertNoSecretIn(response.text, [SECRET, ...fields.map(({ ct_b64 }) => String(ct_b64))]);
       }),
-      fuzzRuns(300),
+      getFuzzOptions(300),
     );
     const created = await create(JSON.stringify({ $enc: fields[0] }), routes[0]);
     assert.equal(created.status, 201, created.text);
     const { pid } = JSON.parse(created.text) as { pid: string };
-    assert.equal(plain(await world.admin.send('POST', `/pillars/${pid}/reveal`)).value, SECRET);
+    assert.equal(toPlainBody(await world.admin.send('POST', `/pillars/${pid}/reveal`)).value, SECRET);
   });
 });
 

@@ -3,8 +3,8 @@ import { copyFile, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import { ensureNpmPackages } from '../../../test/support/npm-packages.ts';
-import { stackForTests } from '../../../test/support/stack.ts';
-import { openProject } from './generated-client/project.ts';
+import { startTestStack } from '../../../test/support/stack.ts';
+import { setUpClientProject } from './generated-client/project.ts';
 
 const PINS = ['openapi-typescript@7.13.0', 'openapi-fetch@0.17.0', 'typescript@5.9.3'];
 const OUR_MODULES = path.join(import.meta.dirname, '../../../node_modules');
@@ -18,8 +18,8 @@ test('a generated TypeScript client creates a pillar, and publishes and receives
   timeout: 600_000,
 }, async () => {
   const modules = await ensureNpmPackages('openapi-client', PINS);
-  await using world = await stackForTests({ exchangePort: 0 });
-  const { dir, documentUrl, run, saveExample } = await openProject(world.stack);
+  await using world = await startTestStack({ exchangePort: 0 });
+  const { dir, documentUrl, run, saveExample } = await setUpClientProject(world.stack);
   const runNode = async (...args: string[]) => (await run(process.execPath, ...args)).stdout;
   await symlink(modules, path.join(dir, 'node_modules'));
   await runNode('node_modules/.bin/openapi-typescript', documentUrl, '-o', 'colonnade.d.ts');

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { OPERATIONS } from '@colonnade/contracts';
 import { ensureVenv } from '../../../test/support/python.ts';
-import { stackForTests } from '../../../test/support/stack.ts';
-import { openProject } from './generated-client/project.ts';
+import { startTestStack } from '../../../test/support/stack.ts';
+import { setUpClientProject } from './generated-client/project.ts';
 
 const PINS = ['openapi-python-client==0.26.2', 'mypy==2.5.0'];
 const MAX_MODELS = 500;
@@ -19,8 +19,8 @@ test('a generated Python client has every operation, creates a pillar, and publi
   timeout: 600_000,
 }, async (t) => {
   const python = await ensureVenv('openapi-client', PINS);
-  await using world = await stackForTests({ exchangePort: 0 });
-  const { dir, documentUrl, run, saveExample } = await openProject(world.stack);
+  await using world = await startTestStack({ exchangePort: 0 });
+  const { dir, documentUrl, run, saveExample } = await setUpClientProject(world.stack);
   await saveExample('reference/http-api.md', 'yaml', 'client.yaml');
   // Skip the generator's formatting step.
   await appendFile(path.join(dir, 'client.yaml'), 'post_hooks: []\n');

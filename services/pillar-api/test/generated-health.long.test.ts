@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { watchHealth } from '../../../test/support/health.ts';
-import { plain, sendPlain, startWorld } from './support.ts';
+import { createHealthClient } from '../../../test/support/health.ts';
+import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 test('a replica reports the value that another one could not generate', async () => {
-  await using world = await startWorld();
-  const otherHealth = watchHealth((await world.startApi()).url, world.adminToken);
+  await using world = await startApiWorld();
+  const otherHealth = createHealthClient((await world.startApi()).url, world.adminToken);
   const send = async (method: string, url: string, body: object, headers = {}) => {
     const response = await sendPlain(world.admin, method, url, body, headers);
-    assert.ok(response.status < 300, JSON.stringify(plain(response)));
+    assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
   };
   await otherHealth.report();
   await send('POST', '/masters', { id: 'east' });

@@ -4,12 +4,12 @@ import { BULK_MEDIA_TYPES, minionEnv } from '@colonnade/contracts';
 import { openEstateReader } from '@colonnade/estate-store';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { sendPlain, startWorld } from './support.ts';
+import { sendPlain, startApiWorld } from './support.ts';
 
 const MINIONS = isSoakTest ? 10_000 : 800;
 
 test(`each of ${MINIONS} minions gets exactly one value when pillar-api is killed while generating them`, async () => {
-  await using world = await startWorld();
+  await using world = await startApiWorld();
   await sendPlain(world.admin, 'POST', '/masters', { id: 'east' });
   const ids = Array.from({ length: MINIONS }, (_, i) => `web-${String(i).padStart(5, '0')}`);
   const lines = ids.map(

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { decode, LIMITS, zCloudEvent } from '@colonnade/contracts';
-import type { ApiAnswer } from '@colonnade/embedded';
+import type { ApiClientResponse } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { searchFolder } from '../../../test/support/search-traces.ts';
+import { scanFolderForSecrets } from '../../../test/support/search-traces.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
-  etagOfAnswer,
-  plain,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 describe('the history of a pillar', () => {
@@ -20,7 +20,7 @@ describe('the history of a pillar', () => {
   let nameCount = 0;
 
   before(async () => {
-    world = await startWorld({
+    world = await startApiWorld({
       env: { LOG_LEVEL: 'trace', HISTORY_KEEP_VERSIONS: '3', HISTORY_RUN_MS: '0' },
     });
     for (const id of ['m1', 'm2']) await sendPlain(world.admin, 'POST', '/masters', { id });
@@ -41,22 +41,22 @@ describe('the history of a pillar', () => {
       body,
       etag === undefined ? {} : { 'if-match': etag },
     );
-  const put = (response: ApiAnswer, value: unknown) =>
+  const put = (response: ApiClientResponse, value: unknown) =>
     sendPlain(
       world.admin,
       'PUT',
       `/pillars/${getPid(response)}`,
       { value },
-      { 'if-match': etagOfAnswer(response) },
+      { 'if-match': requireEtag(response) },
     );
-  const remove = (response: ApiAnswer) =>
+  const remove = (response: ApiClientResponse) =>
     world.admin.send('DELETE', `/pillars/${getPid(response)}`, undefined, {
-      'if-match': etagOfAnswer(response),
+      'if-match': requireEtag(response),
     });
   const get = async (path: string, client = world.admin) => client.send('GET', path);
-  const getPid = (response: ApiAnswer) => plain(response).pid as string;
-  const getClock = (response: ApiAnswer) => Number(plain(response).clock);
-  const reveal = async (pid: unknown) => plain(await postAction(pid, 'reveal')).value;
+  const getPid = (response: ApiClientResponse) => toPlainBody(response).pid as string;
+  const getClock = (response: ApiClientResponse) => Number(toPlainBody(response).clock);
+  const reveal = async (pid: unknown) => toPlainBody(await postAction(pid, 'reveal')).value;
   const putMinion = (master: string, id: string, collections: string[] = []) =>
     sendPlain(
       world.admin,
@@ -66,7 +66,7 @@ describe('the history of a pillar', () => {
       { 'if-none-match': '*' },
     );
   const fetchOps = async (pid: unknown) => {
-    const { items } = plain(await get(`/pillars/${pid}/versions`));
+    const { items } = toPlainBody(await get(`/pillars/${pid}/versions`));
     return (items as { op: string; name: string; value: unknown }[]).map(({ op, name, value }) => [
       op,
       name,
@@ -80,21 +80,21 @@ describe('the history of a pillar', () => {
     const created = await create(nextName(), { a: [1, 2], gone: 'x' });
     const changed = await put(created, { a: [1, 2.5], new: null });
     const pid = getPid(created);
-    const version = plain(await get(`/pillars/${pid}/versions/${getClock(created)}`));
+    const version = toPlainBody(await get(`/pillars/${pid}/versions/${getClock(created)}`));
     assert.deepEqual(
       [version.value, version.op, version.pillarenv],
       [{ a: [1, 2], gone: 'x' }, 'create', 'base'],
     );
     assertProblem(await get(`/pillars/${pid}/versions/1`), 404, 'not_found');
     assertProblem(await get(`/pillars/${pid}/versions/x`), 422, 'unprocessable');
-    const diff = plain(await get(`/pillars/${pid}/diff?from=${getClock(created)}`));
+    const diff = toPlainBody(await get(`/pillars/${pid}/diff?from=${getClock(created)}`));
     assert.deepEqual(diff.changes, [
       { path: '/a/1', before: 2, after: 2.5 },
       { path: '/gone', before: 'x' },
       { path: '/new', after: null },
     ]);
     assert.deepEqual([diff.value_changed, (diff.to as { clock: number }).clock], [true, getClock(changed)]);
-    const reverseDiff = plain(
+    const reverseDiff = toPlainBody(
       await get(`/pillars/${pid}/diff?from=${getClock(changed)}&to=${getClock(created)}`),
     );
     assert.deepEqual((reverseDiff.changes as unknown[])[0], { path: '/a/1', before: 2.5, after: 2 });
@@ -105,12 +105,12 @@ describe('the history of a pillar', () => {
   test('a diff of secrets reveals only whether the ciphertext changed', async () => {
     const created = await create(nextName(), 'hidden-value-0001', { is_secret: true });
     const pid = getPid(created);
-    const replaced = await postAction(pid, 'replace', { value: 'hidden-value-0002' }, etagOfAnswer(created));
+    const replaced = await postAction(pid, 'replace', { value: 'hidden-value-0002' }, requireEtag(created));
     const diff = await get(`/pillars/${pid}/diff?from=${getClock(created)}&to=${getClock(replaced)}`);
     const emptyDiff = await get(`/pillars/${pid}/diff?from=${getClock(created)}&to=${getClock(created)}`);
-    assert.deepEqual([plain(diff).value_changed, plain(diff).changes], [true, []]);
-    assert.equal(plain(emptyDiff).value_changed, false);
-    assert.ok(!JSON.stringify([plain(diff), plain(emptyDiff)]).includes('ct_b64'));
+    assert.deepEqual([toPlainBody(diff).value_changed, toPlainBody(diff).changes], [true, []]);
+    assert.equal(toPlainBody(emptyDiff).value_changed, false);
+    assert.ok(!JSON.stringify([toPlainBody(diff), toPlainBody(emptyDiff)]).includes('ct_b64'));
   });
 
   test('an editor can replace a secret under the same pid, and a restore brings back the old value', async () => {
@@ -118,15 +118,15 @@ describe('the history of a pillar', () => {
     const pid = getPid(created);
     const editor = await world.as(['editor']);
     assertProblem(await postAction(pid, 'replace', { value: 'x' }), 428, 'precondition_required');
-    const replaced = await postAction(pid, 'replace', { value: 'new-secret' }, etagOfAnswer(created), editor);
+    const replaced = await postAction(pid, 'replace', { value: 'new-secret' }, requireEtag(created), editor);
     assert.deepEqual(
-      [replaced.status, plain(replaced).value],
+      [replaced.status, toPlainBody(replaced).value],
       [200, '*******'],
-      JSON.stringify(plain(replaced)),
+      JSON.stringify(toPlainBody(replaced)),
     );
     assert.equal(await reveal(pid), 'new-secret');
     assertProblem(
-      await postAction(pid, 'replace', { value: 'x' }, etagOfAnswer(created)),
+      await postAction(pid, 'replace', { value: 'x' }, requireEtag(created)),
       412,
       'precondition_failed',
     );
@@ -134,19 +134,19 @@ describe('the history of a pillar', () => {
       pid,
       'restore',
       { tick: getClock(created) },
-      etagOfAnswer(replaced),
+      requireEtag(replaced),
       editor,
     );
-    assert.equal(restored.status, 200, JSON.stringify(plain(restored)));
+    assert.equal(restored.status, 200, JSON.stringify(toPlainBody(restored)));
     assert.equal(await reveal(pid), 'old-secret');
     const plainPillar = await create(nextName(), 1);
     assertProblem(
-      await postAction(getPid(plainPillar), 'replace', { value: 2 }, etagOfAnswer(plainPillar)),
+      await postAction(getPid(plainPillar), 'replace', { value: 2 }, requireEtag(plainPillar)),
       409,
       'conflict',
     );
     assertProblem(
-      await postAction(pid, 'replace', { value: { $enc: 1 } }, etagOfAnswer(restored)),
+      await postAction(pid, 'replace', { value: { $enc: 1 } }, requireEtag(restored)),
       422,
       'value_invalid',
     );
@@ -164,23 +164,23 @@ describe('the history of a pillar', () => {
       'precondition_required',
     );
     assertProblem(
-      await postAction(pid, 'restore', { tick: getClock(created) }, etagOfAnswer(created)),
+      await postAction(pid, 'restore', { tick: getClock(created) }, requireEtag(created)),
       412,
       'precondition_failed',
     );
     const restored = await restoreDeleted(pid, getClock(created));
     assert.deepEqual(
-      [restored.status, plain(restored).value, plain(restored).pid, plain(restored).name],
+      [restored.status, toPlainBody(restored).value, toPlainBody(restored).pid, toPlainBody(restored).name],
       [200, 'first', pid, name],
     );
-    assert.ok(![etagOfAnswer(created), etagOfAnswer(changed)].includes(etagOfAnswer(restored)));
+    assert.ok(![requireEtag(created), requireEtag(changed)].includes(requireEtag(restored)));
     assert.deepEqual(
       (await fetchOps(pid)).map(([op]) => op),
       ['create', 'update', 'delete', 'restore'],
     );
     assertProblem(await restoreDeleted(pid, getClock(created)), 412, 'precondition_failed');
     assertProblem(
-      await postAction(pid, 'restore', { tick: 1 }, etagOfAnswer(restored)),
+      await postAction(pid, 'restore', { tick: 1 }, requireEtag(restored)),
       422,
       'unprocessable',
       'tick',
@@ -189,20 +189,20 @@ describe('the history of a pillar', () => {
     const duplicate = await create(name, 'twin');
     const refused = await restoreDeleted(pid, getClock(created));
     assertProblem(refused, 409, 'already_exists');
-    assert.ok(String(plain(refused).detail).includes(getPid(duplicate)));
+    assert.ok(String(toPlainBody(refused).detail).includes(getPid(duplicate)));
   });
 
   test('a restore never switches between plain and secret, and cannot bring back purged values', async () => {
     const created = await create(nextName(), 'sealed-once', { is_secret: true });
     const pid = getPid(created);
-    const unsealed = await postAction(pid, 'unseal', undefined, etagOfAnswer(created));
-    const refused = await postAction(pid, 'restore', { tick: getClock(created) }, etagOfAnswer(unsealed));
+    const unsealed = await postAction(pid, 'unseal', undefined, requireEtag(created));
+    const refused = await postAction(pid, 'restore', { tick: getClock(created) }, requireEtag(unsealed));
     assertProblem(refused, 409, 'conflict');
-    assert.match(String(plain(refused).detail), /seal/u);
-    const sealed = await postAction(pid, 'seal', undefined, etagOfAnswer(unsealed));
-    const purged = await postAction(pid, 'restore', { tick: getClock(unsealed) }, etagOfAnswer(sealed));
+    assert.match(String(toPlainBody(refused).detail), /seal/u);
+    const sealed = await postAction(pid, 'seal', undefined, requireEtag(unsealed));
+    const purged = await postAction(pid, 'restore', { tick: getClock(unsealed) }, requireEtag(sealed));
     assertProblem(purged, 409, 'conflict');
-    assert.match(String(plain(purged).detail), /purged/u);
+    assert.match(String(toPlainBody(purged).detail), /purged/u);
   });
 
   test('renaming or moving a plain pillar keeps its pid and produces events', async () => {
@@ -211,19 +211,22 @@ describe('the history of a pillar', () => {
     const created = await create(name, { v: 1 });
     const pid = getPid(created);
     const editor = await world.as(['editor']);
-    const renamed = await postAction(pid, 'rename', { name: otherName }, etagOfAnswer(created), editor);
-    assert.deepEqual([renamed.status, plain(renamed).name, plain(renamed).pid], [200, otherName, pid]);
+    const renamed = await postAction(pid, 'rename', { name: otherName }, requireEtag(created), editor);
+    assert.deepEqual(
+      [renamed.status, toPlainBody(renamed).name, toPlainBody(renamed).pid],
+      [200, otherName, pid],
+    );
     assertProblem(
-      await postAction(pid, 'rename', { name: 'x' }, etagOfAnswer(created)),
+      await postAction(pid, 'rename', { name: 'x' }, requireEtag(created)),
       412,
       'precondition_failed',
     );
     const target = { tgt_type: 'minion', minion_id: 'mover', master: 'm1' };
-    const moved = await postAction(pid, 'move', target, etagOfAnswer(renamed), editor);
-    assert.deepEqual([moved.status, plain(moved).pillarenv], [200, 'minion_id:mover;master:m1']);
+    const moved = await postAction(pid, 'move', target, requireEtag(renamed), editor);
+    assert.deepEqual([moved.status, toPlainBody(moved).pillarenv], [200, 'minion_id:mover;master:m1']);
     assert.equal(
-      etagOfAnswer(await postAction(pid, 'move', target, etagOfAnswer(moved))),
-      etagOfAnswer(moved),
+      requireEtag(await postAction(pid, 'move', target, requireEtag(moved))),
+      requireEtag(moved),
       'once is enough',
     );
     assertProblem(
@@ -267,14 +270,18 @@ describe('the history of a pillar', () => {
       ['move', { tgt_type: 'root' }],
       ['rename', { name: 'z' }],
     ] as const)
-      assertProblem(await postAction(pid, verb, body, etagOfAnswer(created), editor), 403, 'forbidden');
+      assertProblem(await postAction(pid, verb, body, requireEtag(created), editor), 403, 'forbidden');
     const revealingEditor = await world.as(['editor', 'secret-reader']);
-    const moved = await postAction(pid, 'move', { tgt_type: 'root' }, etagOfAnswer(created), revealingEditor);
-    assert.deepEqual([moved.status, plain(moved).value], [200, '*******'], JSON.stringify(plain(moved)));
+    const moved = await postAction(pid, 'move', { tgt_type: 'root' }, requireEtag(created), revealingEditor);
+    assert.deepEqual(
+      [moved.status, toPlainBody(moved).value],
+      [200, '*******'],
+      JSON.stringify(toPlainBody(moved)),
+    );
     assert.equal(await reveal(pid), 'moving-secret');
-    const replaced = await postAction(pid, 'replace', { value: 'later-secret' }, etagOfAnswer(moved));
+    const replaced = await postAction(pid, 'replace', { value: 'later-secret' }, requireEtag(moved));
     assertProblem(
-      await postAction(pid, 'restore', { tick: getClock(created) }, etagOfAnswer(replaced), editor),
+      await postAction(pid, 'restore', { tick: getClock(created) }, requireEtag(replaced), editor),
       403,
       'forbidden',
     );
@@ -282,12 +289,12 @@ describe('the history of a pillar', () => {
       pid,
       'restore',
       { tick: getClock(created) },
-      etagOfAnswer(replaced),
+      requireEtag(replaced),
       revealingEditor,
     );
-    assert.equal(restored.status, 200, JSON.stringify(plain(restored)));
+    assert.equal(restored.status, 200, JSON.stringify(toPlainBody(restored)));
     assert.equal(await reveal(pid), 'moving-secret');
-    const traces = await searchFolder(world.dir, ['moving-secret', 'later-secret']);
+    const traces = await scanFolderForSecrets(world.dir, ['moving-secret', 'later-secret']);
     assert.deepEqual(traces.traces, []);
   });
 
@@ -297,12 +304,12 @@ describe('the history of a pillar', () => {
     const target = { tgt_type: 'minion', minion_id: 'nomad', master: 'm1' };
     const secret = await create('key', 'nomad-secret', { ...target, is_secret: true });
     const plainPillar = await create('motd', 'hi', target);
-    const move = (client = world.admin, etag = etagOfAnswer(minion), master = 'm2') =>
+    const move = (client = world.admin, etag = requireEtag(minion), master = 'm2') =>
       sendPlain(client, 'POST', '/masters/m1/minions/nomad/move', { master }, { 'if-match': etag });
     assertProblem(await move(await world.as(['editor'])), 403, 'forbidden');
-    assertProblem(await move(world.admin, etagOfAnswer(minion), 'm9'), 422, 'unknown_master');
-    assertProblem(await move(world.admin, etagOfAnswer(minion), 'm1'), 409, 'conflict');
-    assertProblem(await move(world.admin, etagOfAnswer(plainPillar)), 412, 'precondition_failed');
+    assertProblem(await move(world.admin, requireEtag(minion), 'm9'), 422, 'unknown_master');
+    assertProblem(await move(world.admin, requireEtag(minion), 'm1'), 409, 'conflict');
+    assertProblem(await move(world.admin, requireEtag(plainPillar)), 412, 'precondition_failed');
     const conflictingMinion = await putMinion('m2', 'nomad', ['moving']);
     assertProblem(await move(), 409, 'already_exists');
     await sendPlain(
@@ -310,20 +317,20 @@ describe('the history of a pillar', () => {
       'PUT',
       '/masters/m2/minions/nomad',
       { collections: [] },
-      { 'if-match': etagOfAnswer(conflictingMinion) },
+      { 'if-match': requireEtag(conflictingMinion) },
     );
     const moved = await move();
     assert.deepEqual(
-      [moved.status, plain(moved).collections],
+      [moved.status, toPlainBody(moved).collections],
       [200, ['moving']],
-      JSON.stringify(plain(moved)),
+      JSON.stringify(toPlainBody(moved)),
     );
     assertProblem(await get('/masters/m1/minions/nomad'), 404, 'not_found');
-    assert.equal(etagOfAnswer(await get('/masters/m2/minions/nomad')), etagOfAnswer(moved));
+    assert.equal(requireEtag(await get('/masters/m2/minions/nomad')), requireEtag(moved));
     assert.equal(await reveal(getPid(secret)), 'nomad-secret');
-    const current = plain(await get(`/pillars/${getPid(plainPillar)}`));
+    const current = toPlainBody(await get(`/pillars/${getPid(plainPillar)}`));
     assert.deepEqual([current.pillarenv, current.value], ['minion_id:nomad;master:m2', 'hi']);
-    const listing = plain(
+    const listing = toPlainBody(
       await sendPlain(world.admin, 'POST', '/pillars/list', { master: 'm2', minion_id: 'nomad' }),
     );
     assert.equal((listing.items as unknown[]).length, 2);
@@ -340,11 +347,14 @@ describe('the history of a pillar', () => {
     assertProblem(await rename({}), 422, 'unprocessable');
     assertProblem(await rename({ id: 'old-name' }), 409, 'conflict');
     assertProblem(await rename({ id: 'taken' }), 409, 'already_exists');
-    const renamed = plain(await rename({ id: 'new-name' }));
+    const renamed = toPlainBody(await rename({ id: 'new-name' }));
     assert.deepEqual([renamed.master, renamed.id, renamed.collections], ['m1', 'new-name', ['renaming']]);
     assertProblem(await get('/masters/m1/minions/old-name'), 404, 'not_found');
     assert.equal(await reveal(getPid(secret)), 'renamed-secret');
-    assert.equal(plain(await get(`/pillars/${getPid(secret)}`)).pillarenv, 'minion_id:new-name;master:m1');
+    assert.equal(
+      toPlainBody(await get(`/pillars/${getPid(secret)}`)).pillarenv,
+      'minion_id:new-name;master:m1',
+    );
     const receivedEvents = await waitFor('the events', async () => {
       const events = (await readStream(world.bus, 'EVENTS')).map(({ data }) => JSON.parse(data.toString()));
       const minionEvents = events.filter(({ subject }) => /minions\/(?:old|new)-name$/u.test(subject));
@@ -361,14 +371,14 @@ describe('the history of a pillar', () => {
     const created = await create(nextName(), 'purge-me-0000001');
     const pid = getPid(created);
     assertProblem(
-      await postAction(pid, 'purge', undefined, etagOfAnswer(created), await world.as(['editor'])),
+      await postAction(pid, 'purge', undefined, requireEtag(created), await world.as(['editor'])),
       403,
       'forbidden',
     );
     assertProblem(await postAction(pid, 'purge'), 428, 'precondition_required');
-    assert.ok((await searchFolder(world.dir, ['purge-me-0000001'])).traces.length > 0);
-    assert.equal((await postAction(pid, 'purge', undefined, etagOfAnswer(created))).status, 204);
-    assert.deepEqual((await searchFolder(world.dir, ['purge-me-0000001'])).traces, []);
+    assert.ok((await scanFolderForSecrets(world.dir, ['purge-me-0000001'])).traces.length > 0);
+    assert.equal((await postAction(pid, 'purge', undefined, requireEtag(created))).status, 204);
+    assert.deepEqual((await scanFolderForSecrets(world.dir, ['purge-me-0000001'])).traces, []);
     for (const path of ['', '/versions', '/diff?from=1'])
       assertProblem(await get(`/pillars/${pid}${path}`), 404, 'not_found');
     assertProblem(await restoreDeleted(pid, getClock(created)), 404, 'not_found');
@@ -379,7 +389,7 @@ describe('the history of a pillar', () => {
   });
 
   test('retention reports its settings, and removes older versions on request', async () => {
-    const settings = plain(await get('/history/retention', await world.as(['viewer'])));
+    const settings = toPlainBody(await get('/history/retention', await world.as(['viewer'])));
     assert.deepEqual(settings, { keep_versions: 3, keep_days: null, run_ms: 0 });
     let pillar = await create(nextName(), 0);
     for (let i = 1; i < 6; i += 1) pillar = await put(pillar, i);
@@ -388,14 +398,14 @@ describe('the history of a pillar', () => {
       403,
       'forbidden',
     );
-    const run = plain(await sendPlain(world.admin, 'POST', '/history/retention'));
+    const run = toPlainBody(await sendPlain(world.admin, 'POST', '/history/retention'));
     assert.ok(Number(run.removed) >= 3 && run.finished === true, JSON.stringify(run));
     assert.deepEqual(
       (await fetchOps(getPid(pillar))).map(([, , value]) => value),
       [3, 4, 5],
     );
-    assert.equal(etagOfAnswer(await get(`/pillars/${getPid(pillar)}`)), etagOfAnswer(pillar));
-    const secondRun = plain(await sendPlain(world.admin, 'POST', '/history/retention'));
+    assert.equal(requireEtag(await get(`/pillars/${getPid(pillar)}`)), requireEtag(pillar));
+    const secondRun = toPlainBody(await sendPlain(world.admin, 'POST', '/history/retention'));
     assert.deepEqual(secondRun, { removed: 0, finished: true });
   });
 
@@ -411,7 +421,7 @@ describe('the history of a pillar', () => {
       );
     const toTarget = (id: string) => ({ tgt_type: 'minion', minion_id: id, master: 'm1' });
     const fetchValues = async (id: string) => {
-      const { items } = plain(
+      const { items } = toPlainBody(
         await sendPlain(world.admin, 'POST', '/pillars/list', { master: 'm1', minion_id: id, limit: 500 }),
       );
       return Object.fromEntries(
@@ -426,12 +436,12 @@ describe('the history of a pillar', () => {
       const renamed = await create('renamed', 3, toTarget(id));
       const secret = await create('secret', 'scope-secret-1', { ...toTarget(id), is_secret: true });
       const at = getClock(secret);
-      const time = plain(secret).updated_at;
+      const time = toPlainBody(secret).updated_at;
       await waitFor('the next millisecond', async () => Date.now() > Date.parse(String(time)));
       await put(changed, 10);
       await remove(deleted);
-      await postAction(getPid(renamed), 'rename', { name: 'other' }, etagOfAnswer(renamed));
-      await postAction(getPid(secret), 'replace', { value: 'scope-secret-2' }, etagOfAnswer(secret));
+      await postAction(getPid(renamed), 'rename', { name: 'other' }, requireEtag(renamed));
+      await postAction(getPid(secret), 'replace', { value: 'scope-secret-2' }, requireEtag(secret));
       const created = await create('made', 4, toTarget(id));
       return { at, time, made: created, secret, deleted };
     };
@@ -441,7 +451,7 @@ describe('the history of a pillar', () => {
       const { at: restoreClock, time, secret, deleted } = await prepare('s1');
       const before = await fetchValues('s1');
       const preview = await restore('s1', restoreClock, { dry_run: true });
-      const plan = plain(preview) as Record<string, { name: string }[]>;
+      const plan = toPlainBody(preview) as Record<string, { name: string }[]>;
       const listNames = (list: string) => (plan[list] ?? []).map(({ name }) => name).sort();
       assert.deepEqual(
         [listNames('create'), listNames('update'), listNames('delete'), listNames('conflicts')],
@@ -453,20 +463,20 @@ describe('the history of a pillar', () => {
         's1',
         restoreClock,
         {},
-        etagOfAnswer(preview),
+        requireEtag(preview),
         await world.as(['editor']),
       );
-      assert.equal(restored.status, 200, JSON.stringify(plain(restored)));
+      assert.equal(restored.status, 200, JSON.stringify(toPlainBody(restored)));
       assert.deepEqual(await fetchValues('s1'), originalValues);
       assert.equal(await reveal(getPid(secret)), 'scope-secret-1');
-      assert.equal(plain(await get(`/pillars/${getPid(deleted)}`)).value, 2);
-      const emptyPlan = plain(await restore('s1', time, { dry_run: true }));
+      assert.equal(toPlainBody(await get(`/pillars/${getPid(deleted)}`)).value, 2);
+      const emptyPlan = toPlainBody(await restore('s1', time, { dry_run: true }));
       assert.deepEqual(
         [emptyPlan.create, emptyPlan.update, emptyPlan.delete, emptyPlan.unchanged],
         [[], [], [], 4],
       );
       const redoPreview = await restore('s1', getClock(preview), { dry_run: true });
-      assert.equal((await restore('s1', getClock(preview), {}, etagOfAnswer(redoPreview))).status, 200);
+      assert.equal((await restore('s1', getClock(preview), {}, requireEtag(redoPreview))).status, 200);
       assert.deepEqual(await fetchValues('s1'), before);
     });
 
@@ -478,12 +488,12 @@ describe('the history of a pillar', () => {
       const preview = await restore('s2', restoreClock, { dry_run: true });
       await create('one-more', 5, toTarget('s2'));
       const before = await fetchValues('s2');
-      assertProblem(await restore('s2', restoreClock, {}, etagOfAnswer(preview)), 412, 'precondition_failed');
+      assertProblem(await restore('s2', restoreClock, {}, requireEtag(preview)), 412, 'precondition_failed');
       assert.deepEqual(await fetchValues('s2'), before);
       const secondPreview = await restore('s2', restoreClock, { dry_run: true });
       await create(nextName(), 'elsewhere');
       assert.equal(
-        (await restore('s2', restoreClock, {}, etagOfAnswer(secondPreview))).status,
+        (await restore('s2', restoreClock, {}, requireEtag(secondPreview))).status,
         200,
         'other scopes do not matter',
       );
@@ -500,15 +510,17 @@ describe('the history of a pillar', () => {
     test('lists conflicts and restores nothing, unless asked to restore only the rest', async () => {
       const { at: restoreClock, made: created, secret, deleted } = await prepare('s3');
       const current = await get(`/pillars/${getPid(secret)}`);
-      await postAction(getPid(secret), 'move', { tgt_type: 'root' }, etagOfAnswer(current));
+      await postAction(getPid(secret), 'move', { tgt_type: 'root' }, requireEtag(current));
       const preview = await restore('s3', restoreClock, { dry_run: true });
-      assert.deepEqual(plain(preview).conflicts, [{ pid: getPid(secret), name: 'secret', reason: 'moved' }]);
+      assert.deepEqual(toPlainBody(preview).conflicts, [
+        { pid: getPid(secret), name: 'secret', reason: 'moved' },
+      ]);
       const before = await fetchValues('s3');
-      assertProblem(await restore('s3', restoreClock, {}, etagOfAnswer(preview)), 409, 'conflict');
+      assertProblem(await restore('s3', restoreClock, {}, requireEtag(preview)), 409, 'conflict');
       assert.deepEqual(await fetchValues('s3'), before);
       const pids = [getPid(created), getPid(deleted)];
       const partialPreview = await restore('s3', restoreClock, { dry_run: true, pids });
-      assert.equal((await restore('s3', restoreClock, { pids }, etagOfAnswer(partialPreview))).status, 200);
+      assert.equal((await restore('s3', restoreClock, { pids }, requireEtag(partialPreview))).status, 200);
       assert.deepEqual(await fetchValues('s3'), { changed: 10, deleted: 2, other: 3 });
     });
 
@@ -521,9 +533,9 @@ describe('the history of a pillar', () => {
       ];
       const restoreClock = getClock(deletedPillar);
       const before = await fetchValues('s4');
-      const renamed = await postAction(getPid(second), 'rename', { name: 'third' }, etagOfAnswer(second));
-      await postAction(getPid(first), 'rename', { name: 'second' }, etagOfAnswer(first));
-      await postAction(getPid(second), 'rename', { name: 'first' }, etagOfAnswer(renamed));
+      const renamed = await postAction(getPid(second), 'rename', { name: 'third' }, requireEtag(second));
+      await postAction(getPid(first), 'rename', { name: 'second' }, requireEtag(first));
+      await postAction(getPid(second), 'rename', { name: 'first' }, requireEtag(renamed));
       await postAction(getPid(second), 'rename', { name: 'last' }, '*');
       await remove(deletedPillar);
       const pillarCount = LIMITS.batchPillars + 5;
@@ -539,11 +551,11 @@ describe('the history of a pillar', () => {
       const etags = new Set<string>();
       let preview = await restore('s4', restoreClock, { dry_run: true, limit });
       for (;;) {
-        assert.equal(preview.status, 200, JSON.stringify(plain(preview)));
-        const plan = plain(preview) as Record<keyof typeof counts, unknown[]>;
+        assert.equal(preview.status, 200, JSON.stringify(toPlainBody(preview)));
+        const plan = toPlainBody(preview) as Record<keyof typeof counts, unknown[]>;
         for (const action of ['create', 'update', 'delete'] as const) counts[action] += plan[action].length;
-        etags.add(etagOfAnswer(preview));
-        const { next_cursor: cursor } = plain(preview);
+        etags.add(requireEtag(preview));
+        const { next_cursor: cursor } = toPlainBody(preview);
         if (cursor === null) break;
         preview = await restore('s4', restoreClock, { dry_run: true, limit, cursor });
       }
@@ -551,25 +563,25 @@ describe('the history of a pillar', () => {
       assert.equal(etags.size, 1, 'all parts of a preview are of its first clock');
 
       const firstBatch = await restore('s4', restoreClock, { limit }, [...etags][0]);
-      assert.equal((plain(firstBatch).delete as unknown[]).length, limit);
+      assert.equal((toPlainBody(firstBatch).delete as unknown[]).length, limit);
       assertProblem(await restore('s4', restoreClock, { limit }, [...etags][0]), 412, 'precondition_failed');
       await create('meanwhile', 0, toTarget('s4'));
-      const cursor = plain(firstBatch).next_cursor;
+      const cursor = toPlainBody(firstBatch).next_cursor;
       assertProblem(
-        await restore('s4', restoreClock, { limit, cursor }, etagOfAnswer(firstBatch)),
+        await restore('s4', restoreClock, { limit, cursor }, requireEtag(firstBatch)),
         412,
         'precondition_failed',
       );
 
       let batch = await restore('s4', restoreClock, { dry_run: true, limit: 1 });
-      for (let nextCursor: unknown; nextCursor !== null; nextCursor = plain(batch).next_cursor) {
+      for (let nextCursor: unknown; nextCursor !== null; nextCursor = toPlainBody(batch).next_cursor) {
         batch = await restore(
           's4',
           restoreClock,
           nextCursor === undefined ? {} : { cursor: nextCursor },
-          etagOfAnswer(batch),
+          requireEtag(batch),
         );
-        assert.equal(batch.status, 200, JSON.stringify(plain(batch)));
+        assert.equal(batch.status, 200, JSON.stringify(toPlainBody(batch)));
       }
       assert.deepEqual(await fetchValues('s4'), before);
       assertProblem(
@@ -588,14 +600,14 @@ describe('the history of a pillar', () => {
       // Shift the names, so that each pillar takes the next one's name.
       for (const [i, pillar] of [...created.entries()].reverse())
         assert.equal(
-          (await postAction(getPid(pillar), 'rename', { name: `n-${i + 2}` }, etagOfAnswer(pillar))).status,
+          (await postAction(getPid(pillar), 'rename', { name: `n-${i + 2}` }, requireEtag(pillar))).status,
           200,
         );
       let batch = await restore('s5', restoreClock, { dry_run: true, limit: 1 });
-      for (let nextCursor: unknown; nextCursor !== null; nextCursor = plain(batch).next_cursor) {
+      for (let nextCursor: unknown; nextCursor !== null; nextCursor = toPlainBody(batch).next_cursor) {
         const overrides = nextCursor === undefined ? {} : { cursor: nextCursor };
-        batch = await restore('s5', restoreClock, { limit: 1, ...overrides }, etagOfAnswer(batch));
-        assert.equal(batch.status, 200, JSON.stringify(plain(batch)));
+        batch = await restore('s5', restoreClock, { limit: 1, ...overrides }, requireEtag(batch));
+        assert.equal(batch.status, 200, JSON.stringify(toPlainBody(batch)));
       }
       assert.deepEqual(await fetchValues('s5'), before);
     });

@@ -7,7 +7,14 @@ import { openSqliteStore } from '@colonnade/estate-store';
 import { decodeJwt, decodeProtectedHeader, importJWK, type JWK, SignJWT } from 'jose';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  readAuditRecords,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 type Version = {
   name: string;
@@ -23,7 +30,7 @@ const SLOW_POLL = { everyMs: 500 };
 
 let world: ApiWorld;
 before(async () => {
-  world = await startWorld({
+  world = await startApiWorld({
     start: inProcess,
     env: { REWRAP_RUN_MS: '0' },
     kmsEnv: { KMS_KEY_PREPUBLISH_S: '5', KMS_KEY_UNDO_S: '3600' },
@@ -37,12 +44,12 @@ after(() => world[Symbol.asyncDispose]());
 
 const post = (url: string, body?: object) => sendPlain(world.admin, 'POST', url, body);
 const fetchVersions = async (key = 'identity') =>
-  (plain(await world.admin.call('GET', '/keys')).items as Version[]).filter(({ name }) => name === key);
+  (toPlainBody(await world.admin.call('GET', '/keys')).items as Version[]).filter(({ name }) => name === key);
 const fetchStates = async () => (await fetchVersions()).map(({ kid, state, opens }) => [kid, state, opens]);
 
 async function createIdentity(): Promise<string> {
   const minions = [{ master: 'm1', minion_id: 'web-1' }];
-  const task = plain(await post('/tasks', { tpl_id: 'deploy', minions, pillars: [] }));
+  const task = toPlainBody(await post('/tasks', { tpl_id: 'deploy', minions, pillars: [] }));
   return (task.identity as { token: string } | null)?.token ?? assert.fail(JSON.stringify(task));
 }
 const getKid = (token: string) => decodeProtectedHeader(token).kid;
@@ -50,7 +57,7 @@ const fetchIdentity = (token: string, url = world.api.url) =>
   createApiClient(url, token).send('GET', '/identity');
 
 async function rotateAndWait(key: string): Promise<void> {
-  const { version } = plain(await world.admin.call('POST', `/keys/${key}/rotate`)) as Version;
+  const { version } = toPlainBody(await world.admin.call('POST', `/keys/${key}/rotate`)) as Version;
   await waitFor(
     'the next version to be used',
     async () =>
@@ -68,7 +75,7 @@ test('is listed with the other key, and its tokens stay valid after a manual rot
     [(await fetchVersions())[0]?.purpose, (await fetchVersions('pillars'))[0]?.purpose],
     ['sign', 'seal'],
   );
-  const nextVersion = plain(await world.admin.call('POST', '/keys/identity/rotate')) as Version;
+  const nextVersion = toPlainBody(await world.admin.call('POST', '/keys/identity/rotate')) as Version;
   assert.deepEqual(
     [nextVersion.kid, nextVersion.state, nextVersion.purpose],
     ['identity-v2', 'prepublished', 'sign'],
@@ -125,9 +132,15 @@ test("barring a version rejects the tokens it signed, and leaves the store's enc
   await waitFor('pillar-api to know', isRefused, SLOW_POLL);
   assert.equal((await fetchIdentity(await createIdentity())).status, 200);
 
-  assert.equal((plain(await post('/keys/identity/destroy', { version: 1 })) as Version).state, 'destroyed');
-  assert.equal((plain(await post('/keys/identity/undestroy', { version: 1 })) as Version).state, 'retired');
-  const changes = (await auditRecords(world.bus))
+  assert.equal(
+    (toPlainBody(await post('/keys/identity/destroy', { version: 1 })) as Version).state,
+    'destroyed',
+  );
+  assert.equal(
+    (toPlainBody(await post('/keys/identity/undestroy', { version: 1 })) as Version).state,
+    'retired',
+  );
+  const changes = (await readAuditRecords(world.bus))
     .filter(({ objectRef }) => objectRef?.resource === 'keys' && objectRef.name?.startsWith('identity'))
     .map(({ objectRef }) => objectRef?.subresource);
   for (const action of ['rotate', 'min-version', 'destroy', 'undestroy'])

@@ -7,7 +7,7 @@ import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt, decodeProtectedHeader, generateKeyPair, SignJWT } from 'jose';
 import { ensureVenv } from '../../../test/support/python.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const REQUIREMENTS = ['pyjwt==2.15.1', 'joserfc==1.8.0', 'cryptography==50.0.2'];
 const ISSUER = 'https://colonnade.example';
@@ -18,7 +18,7 @@ describe('identities verified by other libraries using the published keys', () =
   let python: string;
   before(async () => {
     python = await ensureVenv('jose', REQUIREMENTS);
-    world = await startWorld({
+    world = await startApiWorld({
       kmsEnv: { KMS_IDENTITY_ISSUER: ISSUER, KMS_IDENTITY_AUDIENCES: 'elsewhere' },
     });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
@@ -45,10 +45,10 @@ describe('identities verified by other libraries using the published keys', () =
       minions,
       pillars: [],
     });
-    const { id, identity } = plain(created) as { id: string; identity: { token: string } };
+    const { id, identity } = toPlainBody(created) as { id: string; identity: { token: string } };
     const client = createApiClient(world.api.url, identity.token);
     const renew = async (body: object) =>
-      String(plain(await sendPlain(client, 'POST', '/identity/renew', body)).token);
+      String(toPlainBody(await sendPlain(client, 'POST', '/identity/renew', body)).token);
     // crypto-kms rejects all tasks until it has seen two heartbeats from pillar-api.
     await waitFor('tasks to be known', () => client.call('POST', '/identity/renew'));
     const es256 = await renew({ algorithm: 'ES256' });

@@ -5,14 +5,14 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { createApiClient } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { makeAuthority } from '../../../test/support/certificates.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { freePort } from '../../../test/support/free-port.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 import { startKube } from '../../../test/support/kube.ts';
 import { writeRsaKey } from '../../../test/support/rsa-key.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { plain, sendPlain, startWorld } from './support.ts';
+import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** Starts a TLS proxy in front of pillar-api, because kube-apiserver fetches keys only over HTTPS. */
 async function startTlsProxy(
@@ -44,13 +44,13 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
 }, async () => {
   await using stack = new AsyncDisposableStack();
   const dir = stack.use(await tempDir('identity-kube')).path;
-  const authority = await makeAuthority(dir, 'front-ca');
-  const port = await freePort();
+  const authority = await createTestAuthority(dir, 'front-ca');
+  const port = await findFreePort();
   const issuer = `https://127.0.0.1:${port}`;
   const SIGN_IN_FILE = path.join(dir, 'sign-in.json');
   await writeFile(SIGN_IN_FILE, JSON.stringify({ url: issuer }));
   const world = stack.use(
-    await startWorld({
+    await startApiWorld({
       env: { SIGN_IN_FILE },
       kmsEnv: {
         SIGN_IN_FILE,
@@ -87,13 +87,15 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
   await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: [] }, ifNoneMatch);
   await sendPlain(world.admin, 'POST', '/tasks/templates', { id: 'deploy', name: 'deploy', schema: {} });
   const minions = [{ master: 'm1', minion_id: 'web-1' }];
-  const task = plain(
+  const task = toPlainBody(
     await sendPlain(world.admin, 'POST', '/tasks', { tpl_id: 'deploy', minions, pillars: [] }),
   );
   const taskToken = String((task.identity as { token: string }).token);
   const renew = async (audience: string, algorithm: string) => {
     const client = createApiClient(world.api.url, taskToken);
-    return String(plain(await sendPlain(client, 'POST', '/identity/renew', { audience, algorithm })).token);
+    return String(
+      toPlainBody(await sendPlain(client, 'POST', '/identity/renew', { audience, algorithm })).token,
+    );
   };
   const review = async (token: string) => {
     const body = { apiVersion: 'authentication.k8s.io/v1', kind: 'SelfSubjectReview' } as never;
@@ -141,7 +143,7 @@ test('a real kube-apiserver accepts ES256 and RS256 identities through discovery
     return (value as { status: { token: string } }).status.token;
   };
   const exchangeAccountToken = async (name: string) => {
-    const key = `${plain(trust).key_prefix}${await requestAccountToken(name, 'colonnade')}`;
+    const key = `${toPlainBody(trust).key_prefix}${await requestAccountToken(name, 'colonnade')}`;
     return (await createApiClient(world.api.url, key).send('POST', '/identity/token')).status;
   };
   assert.deepEqual([await exchangeAccountToken('shop'), await exchangeAccountToken('other')], [201, 401]);

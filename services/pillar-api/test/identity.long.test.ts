@@ -17,7 +17,14 @@ import { writeRsaKey } from '../../../test/support/rsa-key.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  readAuditRecords,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 const SECRET = 'correct horse battery staple';
 const SCHEMA = { type: 'object' };
@@ -35,7 +42,7 @@ describe('workload identities', () => {
   before(async () => {
     await using dir = await tempDir('rsa');
     const rsaFiles = [await writeRsaKey(dir.path, 'new'), await writeRsaKey(dir.path, 'old')];
-    world = await startWorld({
+    world = await startApiWorld({
       start: inProcess,
       kmsEnv: { KMS_IDENTITY_AUDIENCES: 'kubernetes', KMS_IDENTITY_RSA_KEY_FILES: rsaFiles.join() },
       // These tests cause many denials.
@@ -72,8 +79,8 @@ describe('workload identities', () => {
       ],
       ...overrides,
     });
-    assert.equal(response.status, 201, JSON.stringify(plain(response)));
-    return plain(response) as {
+    assert.equal(response.status, 201, JSON.stringify(toPlainBody(response)));
+    return toPlainBody(response) as {
       id: string;
       identity: Identity | null;
       identity_refused: { code: string; detail: string } | null;
@@ -96,11 +103,11 @@ describe('workload identities', () => {
     );
     assert.deepEqual(claims.colonnade, { kind: 'task', task: task.id, template: 'deploy', owner: 'ann' });
     assert.ok(Number(claims.exp) - Number(claims.iat) <= WORKLOAD_LIFETIME_S);
-    assert.equal(plain(await clientWithToken(token).send('GET', '/identity')).sub, `task:${task.id}`);
+    assert.equal(toPlainBody(await clientWithToken(token).send('GET', '/identity')).sub, `task:${task.id}`);
     const pillarsResponse = await clientWithToken(token).send('GET', '/identity/pillars');
-    assert.equal(pillarsResponse.status, 200, JSON.stringify(plain(pillarsResponse)));
+    assert.equal(pillarsResponse.status, 200, JSON.stringify(toPlainBody(pillarsResponse)));
     assert.deepEqual(
-      (plain(pillarsResponse).items as IdentityPillar[]).map((pillar) => [
+      (toPlainBody(pillarsResponse).items as IdentityPillar[]).map((pillar) => [
         pillar.tgt_type,
         pillar.name,
         pillar.value,
@@ -173,13 +180,13 @@ describe('workload identities', () => {
     const task = await createTask();
     const first = requireIdentity(task);
     const renewed = await clientWithToken(first.token).send('POST', '/identity/renew');
-    assert.equal(renewed.status, 201, JSON.stringify(plain(renewed)));
-    const nextIdentity = plain(renewed) as Identity;
+    assert.equal(renewed.status, 201, JSON.stringify(toPlainBody(renewed)));
+    const nextIdentity = toPlainBody(renewed) as Identity;
     assert.notEqual(nextIdentity.jti, first.jti);
     assert.equal((await clientWithToken(nextIdentity.token).send('GET', '/identity/pillars')).status, 200);
     const renew = (body: object, token = first.token) =>
       sendPlain(clientWithToken(token), 'POST', '/identity/renew', body);
-    const foreign = plain(await renew({ audience: 'kubernetes', algorithm: 'ES256' })) as Identity;
+    const foreign = toPlainBody(await renew({ audience: 'kubernetes', algorithm: 'ES256' })) as Identity;
     assert.equal(decodeProtectedHeader(foreign.token).alg, 'ES256');
     assert.equal(decodeJwt(foreign.token).aud, 'kubernetes');
     assertProblem(await clientWithToken(foreign.token).send('GET', '/identity'), 401, 'unauthorized');
@@ -197,7 +204,7 @@ describe('workload identities', () => {
     const { token } = requireIdentity(await createTask());
     const renew = (body: object, bearer = token) =>
       sendPlain(clientWithToken(bearer), 'POST', '/identity/renew', body);
-    const issue = async (body: object) => (plain(await renew(body)) as Identity).token;
+    const issue = async (body: object) => (toPlainBody(await renew(body)) as Identity).token;
     const typed = await issue({ audience: 'kubernetes', type: 'JWT' });
     const headers = [typed, await issue({ audience: 'kubernetes' })].map(decodeProtectedHeader);
     assert.deepEqual(
@@ -267,9 +274,9 @@ describe('workload identities', () => {
     const { id } = await createTask();
     assertProblem(await eve.send('POST', `/tasks/${id}/token`), 403, 'forbidden');
     const created = await bob.send('POST', `/tasks/${id}/token`);
-    assert.equal(created.status, 201, JSON.stringify(plain(created)));
-    const { items } = plain(
-      await clientWithToken(String(plain(created).token)).send('GET', '/identity/pillars'),
+    assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
+    const { items } = toPlainBody(
+      await clientWithToken(String(toPlainBody(created).token)).send('GET', '/identity/pillars'),
     ) as {
       items: IdentityPillar[];
     };
@@ -286,8 +293,8 @@ describe('workload identities', () => {
       roles: ['editor'],
       scoped_roles: [{ role: 'secret-reader', collections: ['c1'] }],
     });
-    assert.equal(scoped.status, 201, JSON.stringify(plain(scoped)));
-    for (const client of [eve, clientWithToken(String(plain(scoped).token))]) {
+    assert.equal(scoped.status, 201, JSON.stringify(toPlainBody(scoped)));
+    for (const client of [eve, clientWithToken(String(toPlainBody(scoped).token))]) {
       const created = await createTask(client);
       assert.equal(created.identity, null);
       assert.equal(created.identity_refused?.code, 'forbidden');
@@ -307,7 +314,7 @@ describe('workload identities', () => {
     assert.deepEqual([bare.identity, bare.identity_refused?.code], [null, 'kms_refused']);
     const body = { tpl_id: 'deploy', minions: MINIONS, pillars: [] };
     const sendWithSameKey = () => sendPlain(ann, 'POST', '/tasks', body, { 'idempotency-key': 'twice' });
-    const [first, second] = [plain(await sendWithSameKey()), plain(await sendWithSameKey())] as {
+    const [first, second] = [toPlainBody(await sendWithSameKey()), toPlainBody(await sendWithSameKey())] as {
       id: string;
       identity: Identity;
     }[];
@@ -321,7 +328,7 @@ describe('workload identities', () => {
       sendPlain(task, 'POST', '/identity/renew', { algorithm: 'RS256', ...body });
     const fetchWellKnown = async (name: string) =>
       (await fetch(`${world.api.url}/.well-known/${name}`)).text();
-    const token = String(plain(await renew({ audience: 'kubernetes' })).token);
+    const token = String(toPlainBody(await renew({ audience: 'kubernetes' })).token);
     const { keys } = JSON.parse(await fetchWellKnown('jwks.json'));
     const [first, ...others] = keys.filter(({ kty }: { kty: string }) => kty === 'RSA');
     await jwtVerify(token, createLocalJWKSet({ keys: [first] }), { algorithms: ['RS256'] });
@@ -330,19 +337,19 @@ describe('workload identities', () => {
     assertProblem(await clientWithToken(token).send('GET', '/identity'), 401, 'unauthorized');
     const refused = await renew({});
     assertProblem(refused, 422, 'unprocessable');
-    assert.match(String(plain(refused).detail), /RS256 needs an audience/u);
+    assert.match(String(toPlainBody(refused).detail), /RS256 needs an audience/u);
   });
 
   describe('for masters', () => {
     const createEnrollment = async (master = 'm1') => {
       const created = await world.admin.send('POST', `/masters/${master}/enrolments`);
-      assert.equal(created.status, 201, JSON.stringify(plain(created)));
-      return plain(created) as { id: string; token: string };
+      assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
+      return toPlainBody(created) as { id: string; token: string };
     };
     const enroll = (token: string) => clientWithToken(token).send('POST', '/identity/enrol');
     const issueMasterToken = async (master = 'm1') => {
       const { id, token } = await createEnrollment(master);
-      return { id, token: String(plain(await enroll(token)).token) };
+      return { id, token: String(toPlainBody(await enroll(token)).token) };
     };
 
     test('a one-time token works only for the first caller', async () => {
@@ -351,8 +358,8 @@ describe('workload identities', () => {
       assert.deepEqual(responses.map(({ status }) => status).sort(), [201, 401, 401]);
       assertProblem(await enroll(token), 401, 'unauthorized');
       const winner = responses.find(({ status }) => status === 201) ?? assert.fail();
-      assert.deepEqual(plain(winner).workload, { kind: 'master', master: 'm1' });
-      assert.equal(decodeJwt(String(plain(winner).token)).sid, id);
+      assert.deepEqual(toPlainBody(winner).workload, { kind: 'master', master: 'm1' });
+      assert.equal(decodeJwt(String(toPlainBody(winner).token)).sid, id);
       for (const invalidToken of [token.slice(0, -1), `${token}${token}`, `cole_${id}_${'A'.repeat(43)}`])
         assertProblem(await enroll(invalidToken), 401, 'unauthorized');
       for (const route of ['/whoami', '/identity', '/nowhere'])
@@ -377,11 +384,11 @@ describe('workload identities', () => {
           value: `of ${minion}`,
           is_secret: true,
         });
-      const minions = plain(await clientWithToken(token).send('GET', '/identity/minions')).items;
+      const minions = toPlainBody(await clientWithToken(token).send('GET', '/identity/minions')).items;
       assert.deepEqual(minions, [{ id: 'web-1', collections: [] }]);
       const pillarsResponse = await clientWithToken(token).send('GET', '/identity/minions/web-1/pillars');
       assert.deepEqual(
-        (plain(pillarsResponse).items as IdentityPillar[]).map(({ value }) => value),
+        (toPlainBody(pillarsResponse).items as IdentityPillar[]).map(({ value }) => value),
         ['of web-1'],
       );
       assertProblem(
@@ -393,8 +400,8 @@ describe('workload identities', () => {
       const renew = (minion: string) =>
         sendPlain(clientWithToken(token), 'POST', '/identity/renew', { minion });
       assertProblem(await renew('db-1'), 404, 'not_found');
-      const minion = String(plain(await renew('web-1')).token);
-      const pillars = plain(await clientWithToken(minion).send('GET', '/identity/pillars'))
+      const minion = String(toPlainBody(await renew('web-1')).token);
+      const pillars = toPlainBody(await clientWithToken(minion).send('GET', '/identity/pillars'))
         .items as IdentityPillar[];
       assert.deepEqual(
         pillars.map(({ value }) => value),
@@ -404,7 +411,7 @@ describe('workload identities', () => {
     });
 
     const fetchDeliveries = async (master: { token: string }) =>
-      plain(await clientWithToken(master.token).send('GET', '/identity/tasks')).items;
+      toPlainBody(await clientWithToken(master.token).send('GET', '/identity/tasks')).items;
     const fetchToken = (master: { token: string }, task: string) =>
       sendPlain(clientWithToken(master.token), 'POST', '/identity/renew', { task });
 
@@ -421,8 +428,8 @@ describe('workload identities', () => {
         [await fetchDeliveries(m1), await fetchDeliveries(m2)],
         [[{ id, minions: ['web-1'] }], []],
       );
-      const minion = clientWithToken(String(plain(await fetchToken(revoked, id)).token));
-      const pillars = plain(await minion.send('GET', '/identity/pillars')).items as IdentityPillar[];
+      const minion = clientWithToken(String(toPlainBody(await fetchToken(revoked, id)).token));
+      const pillars = toPlainBody(await minion.send('GET', '/identity/pillars')).items as IdentityPillar[];
       assert.deepEqual(
         pillars.map(({ value }) => value),
         [SECRET, 80],
@@ -450,8 +457,8 @@ describe('workload identities', () => {
       assertProblem(await sendPlain(eve, 'POST', '/tasks', body), 403, 'forbidden', 'identity');
       await createTask(eve, { ...body, identity: { file: false } });
       const { id } = await createTask(ann, body);
-      assert.deepEqual(plain(await ann.send('GET', `/tasks/${id}`)).identity_block, block);
-      assert.equal(decodeJwt(String(plain(await fetchToken(m1, id)).token)).aud, 'kubernetes');
+      assert.deepEqual(toPlainBody(await ann.send('GET', `/tasks/${id}`)).identity_block, block);
+      assert.equal(decodeJwt(String(toPlainBody(await fetchToken(m1, id)).token)).aud, 'kubernetes');
 
       const headers = {
         authorization: `Bearer ${world.adminToken}`,
@@ -471,7 +478,8 @@ describe('workload identities', () => {
       const { id, token } = await issueMasterToken();
       const pendingEnrollment = await createEnrollment();
       const minion = String(
-        plain(await sendPlain(clientWithToken(token), 'POST', '/identity/renew', { minion: 'web-1' })).token,
+        toPlainBody(await sendPlain(clientWithToken(token), 'POST', '/identity/renew', { minion: 'web-1' }))
+          .token,
       );
       for (const tokenId of [id, pendingEnrollment.id])
         assert.equal((await world.admin.send('DELETE', `/masters/m1/tokens/${tokenId}`)).status, 204);
@@ -491,7 +499,7 @@ describe('workload identities', () => {
     const task = await createTask();
     const { token } = requireIdentity(task);
     const pillarsResponse = await clientWithToken(token).send('GET', '/identity/pillars');
-    const records = await auditRecords(world.bus);
+    const records = await readAuditRecords(world.bus);
     const record = records.find(
       ({ auditID, stage }) =>
         auditID === pillarsResponse.headers.get('audit-id') && stage === 'ResponseComplete',

@@ -3,11 +3,11 @@ import { readFile } from 'node:fs/promises';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
-const PILLARS = generatedCases(100_000);
+const PILLARS = getCaseCount(100_000);
 const CHUNK_LINES = 500;
 /** Padding that makes the body about 30 MB. As objects in memory, it would take three times as much. */
 const PADDING = 'x'.repeat(200);
@@ -65,7 +65,7 @@ async function killDuringRequest(world: ApiWorld, request: Promise<Response>): P
 let world: ApiWorld;
 before(async () => {
   // Leave room for one audit record per pillar, because nothing consumes the stream.
-  world = await startWorld({ bus: { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 }, env: HEAP_CAP });
+  world = await startApiWorld({ bus: { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 }, env: HEAP_CAP });
 });
 after(() => world?.[Symbol.asyncDispose]());
 
@@ -89,7 +89,7 @@ describe(`an import of ${PILLARS} pillars`, () => {
     assert.equal(await killDuringRequest(world, first), undefined);
     const leftoverCounts = countRows(world);
     assert.deepEqual([leftoverCounts.pillars, leftoverCounts.versions, leftoverCounts.tick], [0, 0, tick]);
-    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', {}));
+    const searchResult = toPlainBody(await sendPlain(world.admin, 'POST', '/pillars/search', {}));
     assert.deepEqual(searchResult.items, []);
     {
       await using store = await openSqliteStore({ path: world.storePath });
@@ -135,7 +135,7 @@ describe(`an import of ${PILLARS} pillars`, () => {
   });
 });
 
-const FILE_PILLARS = generatedCases(20_000);
+const FILE_PILLARS = getCaseCount(20_000);
 const getCommit = (round: number) => String(round).repeat(40);
 /**
  * Each round deletes half of the previous round's pillars, changes the other half, and creates as many as it deleted.
@@ -183,7 +183,7 @@ test(`a killed apply of ${FILE_PILLARS} pillars leaves all or nothing, with its 
   });
   await world.admin.call('PUT', '/review', { enabled: true });
   const repository = { id: 'main', owns: [{ kind: 'env', id: 'dev' }] };
-  const seen = Number(plain(await sendPlain(world.admin, 'POST', '/repositories', repository)).clock);
+  const seen = Number(toPlainBody(await sendPlain(world.admin, 'POST', '/repositories', repository)).clock);
   const finish = async (round: number) => {
     const response = await apply(round, seen);
     assert.equal(response.status, 200, await response.text());

@@ -10,7 +10,7 @@ import { type ApiClient, createApiClient, startService } from '@colonnade/embedd
 import { startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { plain, sendPlain, startWorld } from './support.ts';
+import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const run = promisify(execFile);
 
@@ -27,7 +27,7 @@ async function backUp(world: { dir: string; storePath: string }, targetDir: stri
 
 async function fetchPillarsKey(admin: ApiClient) {
   type Version = { name: string; state: string; opens: boolean; values: number };
-  const { items } = plain(await admin.call('GET', '/keys')) as { items: Version[] };
+  const { items } = toPlainBody(await admin.call('GET', '/keys')) as { items: Version[] };
   return items.filter(({ name }) => name === 'pillars');
 }
 
@@ -39,11 +39,11 @@ test('the store, state folder and root key together restore every secret on an e
   let adminToken: string;
   {
     const kmsEnv = { KMS_ROOT_KEY_B64: rootKey.toString('base64'), KMS_KEY_PREPUBLISH_S: '1' };
-    await using world = await startWorld({ env: { REWRAP_RUN_MS: '0' }, kmsEnv });
+    await using world = await startApiWorld({ env: { REWRAP_RUN_MS: '0' }, kmsEnv });
     adminToken = world.adminToken;
     const create = async (name: string) => {
       const body = { tgt_type: 'root', name, value: `value of ${name}`, is_secret: true };
-      pids.push(String(plain(await sendPlain(world.admin, 'POST', '/pillars', body)).pid));
+      pids.push(String(toPlainBody(await sendPlain(world.admin, 'POST', '/pillars', body)).pid));
     };
     await create('s0');
     await world.admin.call('POST', '/keys/pillars/rotate');
@@ -97,7 +97,7 @@ test('the store, state folder and root key together restore every secret on an e
     },
   });
   const admin = createApiClient(api.url, adminToken);
-  const reveal = async (pid: string) => plain(await admin.send('POST', `/pillars/${pid}/reveal`)).value;
+  const reveal = async (pid: string) => toPlainBody(await admin.send('POST', `/pillars/${pid}/reveal`)).value;
   assert.deepEqual(await Promise.all(pids.map(reveal)), ['value of s0', 'value of s1', undefined]);
   assert.deepEqual(
     (await fetchPillarsKey(admin)).map(({ opens, values }) => [opens, values]),
@@ -112,5 +112,5 @@ test('the store, state folder and root key together restore every secret on an e
     value: 'new',
     is_secret: true,
   });
-  assert.equal(await reveal(String(plain(created).pid)), 'new');
+  assert.equal(await reveal(String(toPlainBody(created).pid)), 'new');
 });

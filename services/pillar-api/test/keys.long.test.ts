@@ -6,12 +6,12 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
-  auditRecords,
-  etagOfAnswer,
-  plain,
+  readAuditRecords,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 type Version = { name: string; version: number; kid: string; state: string; values: number; opens: boolean };
@@ -23,28 +23,29 @@ type RewrapView = {
 
 let world: ApiWorld;
 before(async () => {
-  world = await startWorld({
+  world = await startApiWorld({
     env: { REWRAP_RUN_MS: '0' },
     kmsEnv: { KMS_KEY_PREPUBLISH_S: '1', KMS_KEY_UNDO_S: '3600' },
   });
 });
 after(() => world[Symbol.asyncDispose]());
 
-const get = async (url: string) => plain(await world.admin.call('GET', url));
+const get = async (url: string) => toPlainBody(await world.admin.call('GET', url));
 const post = (url: string, body?: object) => sendPlain(world.admin, 'POST', url, body);
 const fetchVersions = async () =>
   ((await get('/keys')).items as Version[]).filter(({ name }) => name === 'pillars');
 const fetchRewrapView = async () => (await get('/keys/pillars/rewrap')) as RewrapView;
 const createSecret = async (name: string, value: unknown, target: object = { tgt_type: 'root' }) => {
   const response = await post('/pillars', { ...target, name, value, is_secret: true });
-  assert.equal(response.status, 201, JSON.stringify(plain(response)));
-  return { pid: String(plain(response).pid), etag: etagOfAnswer(response) };
+  assert.equal(response.status, 201, JSON.stringify(toPlainBody(response)));
+  return { pid: String(toPlainBody(response).pid), etag: requireEtag(response) };
 };
-const reveal = async (pid: string) => plain(await world.admin.call('POST', `/pillars/${pid}/reveal`)).value;
+const reveal = async (pid: string) =>
+  toPlainBody(await world.admin.call('POST', `/pillars/${pid}/reveal`)).value;
 
 /** Creates the next key version and waits until it is used for encryption. */
 async function rotate(): Promise<string> {
-  const { kid } = plain(await world.admin.call('POST', '/keys/pillars/rotate')) as { kid: string };
+  const { kid } = toPlainBody(await world.admin.call('POST', '/keys/pillars/rotate')) as { kid: string };
   return waitFor('the next version to seal', async () =>
     (await fetchVersions()).some((version) => version.kid === kid && version.state === 'active')
       ? kid
@@ -112,7 +113,7 @@ test('values of every kind are counted under their key, and a rewrap changes not
     { value: 'after' },
     { 'if-match': replacedSecret.etag },
   );
-  secretsByName.set('twice', { pid: replacedSecret.pid, etag: etagOfAnswer(replacement) });
+  secretsByName.set('twice', { pid: replacedSecret.pid, etag: requireEtag(replacement) });
   const [first] = await fetchVersions();
   // 4 pillars, their 4 + 1 versions, and 2 versions of the deleted pillar.
   assert.deepEqual([first?.state, first?.values], ['active', 11]);
@@ -134,7 +135,7 @@ test('values of every kind are counted under their key, and a rewrap changes not
   );
   assert.equal(await dumpStore(), before);
   for (const { pid, etag } of secretsByName.values())
-    assert.equal(etagOfAnswer(await admin.call('GET', `/pillars/${pid}`)), etag);
+    assert.equal(requireEtag(await admin.call('GET', `/pillars/${pid}`)), etag);
   assert.equal(await reveal(secretsByName.get('twice')?.pid ?? ''), 'after');
   assert.equal(await reveal(secretsByName.get('minion')?.pid ?? ''), 'of a minion');
   // The history is rewrapped too, so a replaced value can be restored.
@@ -152,7 +153,7 @@ test('values of every kind are counted under their key, and a rewrap changes not
   await waitFor('the event of the last one', async () => (await countCreated()) === 6);
   // Six were created, one deleted, and one replaced and then restored.
   assert.equal((await readEvents()).length, 9);
-  const record = (await auditRecords(world.bus)).find(({ verb }) => verb === 'rewrap');
+  const record = (await readAuditRecords(world.bus)).find(({ verb }) => verb === 'rewrap');
   assert.equal(record?.annotations?.['colonnade/kid'], kid);
   assert.equal(record?.annotations?.['colonnade/rewrapped'], '6');
 });
@@ -178,11 +179,11 @@ test('a key version can be barred, destroyed or reinstated only if no data would
   );
   assertProblem(await postKeyAction('destroy', 2), 409, 'conflict');
   const destroyed = await postKeyAction('destroy', 1);
-  assert.equal(destroyed.status, 200, JSON.stringify(plain(destroyed)));
-  assert.equal(plain(destroyed).state, 'destroyed');
-  assert.match(String(plain(destroyed).erased_after), /^\d{4}-/u);
+  assert.equal(destroyed.status, 200, JSON.stringify(toPlainBody(destroyed)));
+  assert.equal(toPlainBody(destroyed).state, 'destroyed');
+  assert.match(String(toPlainBody(destroyed).erased_after), /^\d{4}-/u);
   assertProblem(await postKeyAction('destroy', 1), 409, 'conflict');
-  assert.equal(plain(await postKeyAction('undestroy', 1)).state, 'retired');
+  assert.equal(toPlainBody(await postKeyAction('undestroy', 1)).state, 'retired');
   assertProblem(await postKeyAction('undestroy', 1), 409, 'conflict');
   assert.equal((await postKeyAction('min-version', 1)).status, 200);
   assert.deepEqual(
@@ -191,7 +192,7 @@ test('a key version can be barred, destroyed or reinstated only if no data would
   );
   assert.equal((await rewrap()).left, 0);
   assert.equal(await reveal(secretsByName.get('root')?.pid ?? ''), 'of root');
-  const verbs = (await auditRecords(world.bus)).map(({ objectRef }) => objectRef?.subresource);
+  const verbs = (await readAuditRecords(world.bus)).map(({ objectRef }) => objectRef?.subresource);
   for (const action of ['min-version', 'destroy', 'undestroy']) assert.ok(verbs.includes(action), action);
 });
 

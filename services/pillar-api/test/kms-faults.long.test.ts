@@ -12,10 +12,10 @@ import {
 import { openSqliteStore, type SealedRow } from '@colonnade/estate-store';
 import { type Value, valuesEqual } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { granter } from '../src/auth/authenticate.ts';
+import { createGrantSigner } from '../src/auth/authenticate.ts';
 import { createKms, type Kms } from '../src/kms/kms.ts';
 import { rewrapRows } from '../src/secrets/rewrap/step.ts';
-import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 type Fault = (items: Item[]) => Item[];
 type Item = { ok: boolean; result?: Record<string, unknown> };
@@ -51,7 +51,7 @@ describe('a key service that returns wrong responses', () => {
   let healthyKms: Kms;
   let createFaultyKms: (subject: string, fault: Fault) => Kms;
   before(async () => {
-    world = await startWorld({ env: { REWRAP_RUN_MS: '0' }, kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
+    world = await startApiWorld({ env: { REWRAP_RUN_MS: '0' }, kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
     const bus = await world.bus.as('pillar-api');
     healthyKms = createKms(bus);
     createFaultyKms = (subject, fault) =>
@@ -67,7 +67,7 @@ describe('a key service that returns wrong responses', () => {
 
   const newCall = () => startCall(10_000);
   const buildPrincipal = () => ({
-    granted: granter({
+    granted: createGrantSigner({
       token: world.adminToken,
       sub: 'bootstrap-admin',
       tokenId: world.adminToken.split('_')[1] ?? '',
@@ -109,7 +109,7 @@ describe('a key service that returns wrong responses', () => {
     await using store = await openSqliteStore({ path: world.storePath });
     const listSealedRows = async (kid: string) =>
       (await store.listSealed(kid, { after: undefined, limit: 10 })).rows;
-    const { kid } = plain(await world.admin.call('POST', '/keys/pillars/rotate')) as { kid: string };
+    const { kid } = toPlainBody(await world.admin.call('POST', '/keys/pillars/rotate')) as { kid: string };
     await waitFor('the next version to seal', async () => {
       const sealed = await healthyKms.seal(buildContext('try'), 'x', newCall());
       return JSON.stringify(sealed, (_, value) =>

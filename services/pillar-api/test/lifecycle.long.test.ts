@@ -10,12 +10,12 @@ import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
-  auditRecords,
-  etagOfAnswer,
-  plain,
+  readAuditRecords,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 const FACTS = {
@@ -30,7 +30,7 @@ const FACTS = {
 describe('the lifecycle of a minion', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld({ start: inProcess });
+    world = await startApiWorld({ start: inProcess });
     assert.equal((await sendPlain(world.admin, 'POST', '/masters', { id: 'east' })).status, 201);
   });
   after(() => world[Symbol.asyncDispose]());
@@ -38,7 +38,7 @@ describe('the lifecycle of a minion', () => {
   const send = (id: string, facts: object = FACTS, client = world.admin) =>
     sendPlain(client, 'POST', '/inventories', { master: 'east', minion_id: id, ...facts });
   const fetchState = async (id: string) =>
-    plain(await world.admin.send('GET', `/masters/east/minions/${id}/inventory`)).state;
+    toPlainBody(await world.admin.send('GET', `/masters/east/minions/${id}/inventory`)).state;
   const register = (id: string) =>
     sendPlain(
       world.admin,
@@ -49,7 +49,7 @@ describe('the lifecycle of a minion', () => {
     );
   const remove = async (id: string, suffix = '') => {
     const url = `/masters/east/minions/${id}${suffix}`;
-    const etag = etagOfAnswer(await world.admin.send('GET', url));
+    const etag = requireEtag(await world.admin.send('GET', url));
     return world.admin.send('DELETE', url, undefined, { 'if-match': etag });
   };
   /** Returns the `type` and data of each event about a subject. */
@@ -79,7 +79,7 @@ describe('the lifecycle of a minion', () => {
   test('goes from pending to accepted to deleted, and each step is an event with the inventory facts', async () => {
     const received = await send('web-1');
     assert.equal(received.status, 201);
-    const { facts, state, minion_id, received_by } = plain(received);
+    const { facts, state, minion_id, received_by } = toPlainBody(received);
     assert.deepEqual(
       { facts, state, minion_id, received_by },
       {
@@ -128,7 +128,7 @@ describe('the lifecycle of a minion', () => {
     await register('web-3');
     const pending = await world.admin.send('GET', '/inventories?master=east&state=pending');
     assert.deepEqual(
-      (plain(pending).items as { minion_id: string }[]).map((inventory) => inventory.minion_id),
+      (toPlainBody(pending).items as { minion_id: string }[]).map((inventory) => inventory.minion_id),
       ['web-2'],
     );
     assertProblem(await remove('web-3', '/inventory'), 409, 'conflict');
@@ -156,7 +156,7 @@ describe('the lifecycle of a minion', () => {
       const before = await readEventTypes('/inventories');
       const response = await send('bad', facts);
       assertProblem(response, 422, 'unprocessable');
-      assert.match(String(plain(response).detail), message);
+      assert.match(String(toPlainBody(response).detail), message);
       assert.equal((await world.admin.send('GET', '/masters/east/minions/bad/inventory')).status, 404);
       const events = await waitFor('the event', async () => {
         const matchingEvents = await readEvents('/inventories');
@@ -239,7 +239,7 @@ describe('the lifecycle of a minion', () => {
 
   test('a request rejected before its handler is audited from the start, without its body', async () => {
     await captureFailure(() => post('{"secret":', { 'audit-id': 'refused-early' }), 400);
-    const records = (await auditRecords(world.bus)).filter(({ auditID }) => auditID === 'refused-early');
+    const records = (await readAuditRecords(world.bus)).filter(({ auditID }) => auditID === 'refused-early');
     assert.deepEqual(
       records.map(({ stage, responseStatus, requestObject }) => [stage, responseStatus?.code, requestObject]),
       [
@@ -255,7 +255,9 @@ describe('the lifecycle of a minion', () => {
     const { token: viewer } = await world.tokenOf(['viewer']);
     assert.equal((await post('{', {}, viewer)).status, 403);
     const scopedUser = { sub: 'part', scoped_roles: [{ role: 'editor', tgt_types: ['minion'] }] };
-    const { token } = plain(await sendPlain(world.admin, 'POST', '/tokens', scopedUser)) as { token: string };
+    const { token } = toPlainBody(await sendPlain(world.admin, 'POST', '/tokens', scopedUser)) as {
+      token: string;
+    };
     assert.equal((await post('{', {}, token)).status, 400);
     const { inventory } = await captureFailure(() => post('the last'), 400);
     assert.equal(inventory, 'the last');
@@ -291,7 +293,7 @@ describe('the lifecycle of a minion', () => {
     const before = await count();
     const unknown = { master: 'nowhere', minion_id: 'x' };
     const response = await sendPlain(world.admin, 'POST', '/inventories', unknown);
-    assert.equal(plain(response).code, 'unknown_master');
+    assert.equal(toPlainBody(response).code, 'unknown_master');
     const scoped = await world.scoped([{ role: 'editor', tgt_types: ['collection'] }]);
     assertProblem(await send('web-9', FACTS, scoped), 403, 'forbidden');
     assertProblem(await send('web-9', { bad: true }, scoped), 422, 'unprocessable');
@@ -308,7 +310,7 @@ describe('a deletion', () => {
   let world: ApiWorld;
   let hooks: ServiceProcess;
   before(async () => {
-    world = await startWorld({ start: inProcess, env: { DELETION_HOOKS: 'required' } });
+    world = await startApiWorld({ start: inProcess, env: { DELETION_HOOKS: 'required' } });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'east' });
   });
   after(async () => {
@@ -318,7 +320,7 @@ describe('a deletion', () => {
 
   const url = '/masters/east/minions/web-1';
   const remove = async () => {
-    const etag = etagOfAnswer(await world.admin.send('GET', url));
+    const etag = requireEtag(await world.admin.send('GET', url));
     return world.admin.send('DELETE', url, undefined, { 'if-match': etag });
   };
   const writeHook = async (script: string) => {
@@ -357,12 +359,12 @@ describe('a deletion', () => {
       return response.status === 503 ? undefined : response;
     });
     assertProblem(refused, 409, 'conflict');
-    const { detail, said } = plain(refused);
+    const { detail, said } = toPlainBody(refused);
     assert.equal(detail, 'the hook 10-check refused the deletion (exit code 1)');
     assert.match(String(said), /web-1 serves traffic/u);
     assert.equal((await world.admin.send('GET', url)).status, 200);
     const renamed = await sendPlain(world.admin, 'POST', `${url}/move`, { id: 'web-9' }, { 'if-match': '*' });
-    assert.equal(plain(renamed).detail, detail);
+    assert.equal(toPlainBody(renamed).detail, detail);
     await writeHook('exit 33');
     assert.equal((await remove()).status, 204);
     assert.equal((await world.admin.send('GET', url)).status, 404);

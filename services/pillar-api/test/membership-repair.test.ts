@@ -4,9 +4,9 @@ import { type TestContext, test } from 'node:test';
 import type { Mutation } from '@colonnade/estate-store';
 import { mockClocks } from '../../../test/support/mock-clocks.ts';
 import type { Estate } from '../src/estate/estate.ts';
-import type { Change } from '../src/estate/pipeline-types.ts';
+import type { ChangeRequest } from '../src/estate/pipeline-types.ts';
 import { createMembershipRepair } from '../src/minions/membership/repair.ts';
-import { join, listEnvs, openEstate, place, tell } from './narrow-estate.ts';
+import { openTestEstate, putCollection, putInventory, putMasterEnvs, putMinion } from './narrow-estate.ts';
 
 const MINIONS = ['a.example', 'b.example', 'c.example'];
 
@@ -18,17 +18,21 @@ function setRule(id: string, site: string | undefined): Mutation {
 /** `a` is in Frankfurt, and the others are in Amsterdam. */
 async function openRepair(t: TestContext) {
   mockClocks(t);
-  const { store, write, [Symbol.asyncDispose]: close } = await openEstate();
+  const { store, write, [Symbol.asyncDispose]: close } = await openTestEstate();
   t.after(close);
-  await write([listEnvs([], 'absent'), place('db', undefined, 'absent'), place('web', undefined, 'absent')]);
+  await write([
+    putMasterEnvs([], 'absent'),
+    putCollection('db', undefined, 'absent'),
+    putCollection('web', undefined, 'absent'),
+  ]);
   await write(
     MINIONS.flatMap((id, i) => [
-      join(id, [], 'absent'),
-      tell(id, { site: i === 0 ? 'fra' : 'ams' }, 'absent'),
+      putMinion(id, [], 'absent'),
+      putInventory(id, { site: i === 0 ? 'fra' : 'ams' }, 'absent'),
     ]),
   );
   await write([setRule('db', 'ams')]);
-  const submit = t.mock.fn(({ mutations }: Change) => write(mutations));
+  const submit = t.mock.fn(({ mutations }: ChangeRequest) => write(mutations));
   const readKeys: string[] = [];
   const pickInventories: typeof store.pickInventories = (keys) => {
     readKeys.push(...keys);
@@ -66,7 +70,7 @@ test('it finishes a rule that was set, changed, changed back or removed', async 
 
 test('it finishes an import that wrote one rule, and a minion that only another rule concerns', async (t) => {
   const { write, run } = await openRepair(t);
-  await write([setRule('web', 'nyc'), tell('a.example', { site: 'ams' })]);
+  await write([setRule('web', 'nyc'), putInventory('a.example', { site: 'ams' })]);
   assert.deepEqual((await run()).byRule, ['db', 'db', 'db']);
 });
 
@@ -74,7 +78,7 @@ test('a minute after a rule change, it checks only the minions that were written
   const { write, run } = await openRepair(t);
   await write([setRule('web', 'nyc')]);
   assert.equal((await run()).read.length, MINIONS.length);
-  await write([tell('a.example', { site: 'nyc' })]);
+  await write([putInventory('a.example', { site: 'nyc' })]);
   assert.deepEqual((await run()).read, []);
   t.mock.timers.tick(60_000);
   const { byRule, read } = await run();
@@ -87,7 +91,7 @@ test('another rule change does not make it forget the minions that were written 
   const { write, run } = await openRepair(t);
   await write([setRule('web', 'nyc')]);
   await run();
-  await write([tell('a.example', { site: 'nyc' })]);
+  await write([putInventory('a.example', { site: 'nyc' })]);
   await run();
   await write([setRule('db', undefined)]);
   assert.deepEqual((await run()).byRule, ['web', '', '']);
@@ -99,7 +103,7 @@ test('it checks all minions when asked, and tries again after a failure', async 
     submit.mock.mockImplementationOnce(() => Promise.reject(new Error('the store is down')));
     await assert.rejects(run(), /the store is down/u);
   };
-  await write([tell('a.example', { site: 'ams' })]);
+  await write([putInventory('a.example', { site: 'ams' })]);
   ask();
   await failOnce();
   assert.deepEqual((await run()).byRule, ['db', 'db', 'db']);

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { estateNoteOutcomes, estateTotals, startCall } from '@colonnade/contracts';
-import { watchHealth } from '../../../test/support/health.ts';
+import { estateRecordOutcomes, estateTotals, startCall } from '@colonnade/contracts';
+import { createHealthClient } from '../../../test/support/health.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { plain, sendPlain, startWorld } from './support.ts';
+import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 const WEB = '/masters/m1/minions/web';
 const CAUSE = 'shop_db refers to payroll, which does not exist';
 
-const world = await startWorld();
+const world = await startApiWorld();
 after(() => world[Symbol.asyncDispose]());
 await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
 await sendPlain(world.admin, 'PUT', WEB, { collections: [] }, { 'if-none-match': '*' });
@@ -20,7 +20,7 @@ const merger = await world.bus.as('pillar-merger');
 function reportFailure() {
   const failure = { fault: 'data', code: 'internal', reason: CAUSE } as const;
   const outcomes = [{ master: 'm1', id: 'web', at_ms: Date.now(), ...failure }];
-  return merger.request(estateNoteOutcomes, { outcomes, served: [] }, startCall(30_000));
+  return merger.request(estateRecordOutcomes, { outcomes, served: [] }, startCall(30_000));
 }
 
 test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes reports after a reload", async () => {
@@ -33,7 +33,7 @@ test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes re
   await nats.restart();
   await world.api.restart();
 
-  const { lines, untilNamed } = watchHealth(world.api.url, world.adminToken);
+  const { lines, untilNamed } = createHealthClient(world.api.url, world.adminToken);
   const runner = await world.bus.as('hook-runner');
   const requestTotals = () => runner.request(estateTotals, {}, startCall(30_000));
   await requestTotals();
@@ -43,7 +43,7 @@ test("under 0.4.0's NATS configuration, pillar-api serves the rest, and takes re
   await writeFile(file, current);
   process.kill(nats.pid, 'SIGHUP');
   await waitFor('a report to be taken', reportFailure, LONG_WAIT);
-  assert.equal(plain(await world.admin.call('GET', WEB)).state, 'failed');
+  assert.equal(toPlainBody(await world.admin.call('GET', WEB)).state, 'failed');
   await waitFor('the problem to clear', async () => !/NATS refuses/u.test(await lines()), LONG_WAIT);
 });
 
@@ -51,12 +51,12 @@ test('a scoped role sees that a minion failed, but not the pillars that the caus
   await reportFailure();
   const scoped = await world.scoped([{ role: 'viewer', name_prefixes: ['app_'] }]);
   for (const url of [WEB, '/minions', '/masters/m1/minions?state=failed']) {
-    const responseText = JSON.stringify(plain(await scoped.call('GET', url)), (_, value) =>
+    const responseText = JSON.stringify(toPlainBody(await scoped.call('GET', url)), (_, value) =>
       typeof value === 'bigint' ? Number(value) : value,
     );
     assert.match(responseText, /"state":"failed"/u);
     assert.doesNotMatch(responseText, /payroll/u);
   }
   const viewer = await world.as(['viewer']);
-  assert.deepEqual(plain(await viewer.call('GET', WEB)).error, { code: 'internal', message: CAUSE });
+  assert.deepEqual(toPlainBody(await viewer.call('GET', WEB)).error, { code: 'internal', message: CAUSE });
 });

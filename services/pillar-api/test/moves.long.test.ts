@@ -3,20 +3,29 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { BULK_MEDIA_TYPES, type ColonnadeError } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { apply, approve, assertRefused, createToken, NEW, ok, type Row, type User } from './reviewers.ts';
-import { type ApiWorld, startWorld } from './support.ts';
+import {
+  type ApiUser,
+  apply,
+  approve,
+  assertRefused,
+  createToken,
+  IF_ABSENT,
+  type JsonRow,
+  sendOk,
+} from './reviewers.ts';
+import { type ApiWorld, startApiWorld } from './support.ts';
 
 let world: ApiWorld;
-let admin: User;
-let editor: User;
-let reader: User;
+let admin: ApiUser;
+let editor: ApiUser;
+let reader: ApiUser;
 before(async () => {
-  world = await startWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
+  world = await startApiWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
   admin = { ...(await world.tokenOf(['admin'])), url: world.api.url };
   editor = await createToken(admin, 'editor', 'editor');
   reader = await createToken(admin, 'reader', 'secret-reader');
-  await ok(admin, 'PUT /review', { enabled: true });
-  await ok(admin, 'POST /pillars', { tgt_type: 'root', name: 'mail', value: 'hunter2', is_secret: true });
+  await sendOk(admin, 'PUT /review', { enabled: true });
+  await sendOk(admin, 'POST /pillars', { tgt_type: 'root', name: 'mail', value: 'hunter2', is_secret: true });
 });
 after(() => world[Symbol.asyncDispose]());
 
@@ -27,17 +36,17 @@ const FORM = { db: { pw: KEEP_SECRET, mail: LINK }, token: KEEP_SECRET, login: P
 
 /** Creates a collection with the pillar `app`, and a repository that owns it. */
 async function addApp(id: string) {
-  await ok(admin, 'POST /collections', { id, name: id });
+  await sendOk(admin, 'POST /collections', { id, name: id });
   const outline = { ...FORM, db: { ...FORM.db, pw: { '!secret': 'pw' } }, token: { '!secret': 'token' } };
-  const app = await ok(admin, 'POST /pillars', {
+  const app = await sendOk(admin, 'POST /pillars', {
     tgt_type: 'collection',
     collection_id: id,
     name: 'app',
     outline,
   });
   const scope = { kind: 'collection', id };
-  const { clock: seen } = await ok(admin, 'POST /repositories', { id, owns: [scope] });
-  async function send(step: string, name: string, form: object, [from, to]: string[]): Promise<Row> {
+  const { clock: seen } = await sendOk(admin, 'POST /repositories', { id, owns: [scope] });
+  async function send(step: string, name: string, form: object, [from, to]: string[]): Promise<JsonRow> {
     const moved = [{ from: `collection ${id} ${from}`, to: `collection ${id} ${to}` }];
     const head = { kind: 'head', records: 2, repository: id, seen, commit: '1'.repeat(40), moved };
     const records = [head, { ...scope, name: id }, { kind: 'pillar', scope, name, form, hidden: false }];
@@ -46,7 +55,7 @@ async function addApp(id: string) {
     return await createApiClient(editor.url, String(editor.token))
       .stream('POST', `/estate-files/${step}`, { body, headers })
       .then(
-        (response) => response.json() as Promise<Row>,
+        (response) => response.json() as Promise<JsonRow>,
         ({ code, message }: ColonnadeError) => ({ code, detail: message }),
       );
   }
@@ -78,7 +87,7 @@ test("plans list a move's source outside its row, which the CLI of 0.3.0 decodes
   const { id, changes } = await send('apply', 'app2', FORM, ['app', 'app2']);
   const row = { op: 'update', kind: 'pillar', ...location };
   assert.deepEqual(changes, [{ ...row, moved_from }]);
-  for (const plan of [filesPlan, await ok(editor, `GET /proposals/${id}/effects`)]) {
+  for (const plan of [filesPlan, await sendOk(editor, `GET /proposals/${id}/effects`)]) {
     assert.deepEqual(structuredClone(plan.changes), [{ ...row, secret: true }]);
     assert.deepEqual(structuredClone(plan.moves), [{ ...location, moved_from }]);
   }
@@ -93,25 +102,29 @@ test('a moved field takes its own references along, but no new ones', async () =
     /secret:reveal for mail .* at database:motd/u,
   );
   const proposal = await run(db);
-  assert.equal((await ok(reader, `POST /proposals/${proposal.id}/apply`)).state, 'applied');
-  assert.equal((await ok(reader, `POST /pillars/${app.pid}/reveal?field=database:pw`)).value, 'pw');
+  assert.equal((await sendOk(reader, `POST /proposals/${proposal.id}/apply`)).state, 'applied');
+  assert.equal((await sendOk(reader, `POST /pillars/${app.pid}/reveal?field=database:pw`)).value, 'pw');
 });
 
 test("a secret-reader finishes a move with its author's rights, once it is approved", async () => {
   const { app, send } = await addApp('handed');
   const lead = await createToken(admin, 'lead', 'viewer');
-  await ok(admin, 'PUT /protections/handed', { collection: 'handed', approvers: ['lead'] }, NEW);
+  await sendOk(admin, 'PUT /protections/handed', { collection: 'handed', approvers: ['lead'] }, IF_ABSENT);
   const { id } = await send('apply', 'app2', { ...FORM, port: 1 }, ['app', 'app2']);
   assertRefused(await apply(reader, id), 409, /needs 1 approval/u);
   assert.equal((await approve(lead, id)).status, 200);
   for (const user of [editor, lead]) assertRefused(await apply(user, id), 403, /secret:reveal/u);
   const scoped = await createToken(admin, 'scoped', { role: 'secret-reader', collections: ['handed'] });
   assertRefused(await apply(scoped, id), 404, /no such proposal/u);
-  assert.equal(Object((await ok(reader, `GET /proposals/${id}/effects`)).may).apply, true);
-  await ok(reader, `POST /proposals/${id}/apply`);
-  const { name, value } = await ok(reader, `POST /pillars/${app.pid}/reveal?field=token`);
+  assert.equal(Object((await sendOk(reader, `GET /proposals/${id}/effects`)).may).apply, true);
+  await sendOk(reader, `POST /proposals/${id}/apply`);
+  const { name, value } = await sendOk(reader, `POST /pillars/${app.pid}/reveal?field=token`);
   assert.deepEqual([name, value], ['app2', 'token']);
 
-  const plain = await ok(editor, 'POST /pillars?propose=true', { tgt_type: 'root', name: 'motd', value: 1 });
+  const plain = await sendOk(editor, 'POST /pillars?propose=true', {
+    tgt_type: 'root',
+    name: 'motd',
+    value: 1,
+  });
   assertRefused(await apply(reader, plain.id), 403, /only its author or an approver/u);
 });

@@ -4,47 +4,47 @@ import { after, test } from 'node:test';
 import { decodeTree, zInventoryFacts } from '@colonnade/contracts';
 import {
   type EstateStore,
-  findHits,
+  findProtectionHits,
+  getExplicitCollections,
   HeldError,
   type Mutation,
-  namedCollections,
 } from '@colonnade/estate-store';
 import {
+  buildMinionFacts,
   createCollectionTree,
-  createResolver,
-  factsOf,
-  fitRuled,
-  grainsOf,
-  layeredKeys,
+  createOutlineResolver,
+  getInventoryGrains,
+  limitRuleMemberships,
+  matchesRule,
   mergeScopes,
   resolveScopes,
-  ruleHolds,
+  toLayeredKeys,
 } from '@colonnade/merge';
 import { fromPlain } from '@colonnade/value';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
-import type { CoverageOf } from '../src/effects/coverage.ts';
+import type { CoverageLookup } from '../src/effects/coverage.ts';
 import { findEffects } from '../src/effects/effects.ts';
-import { readChange } from '../src/effects/read-change.ts';
+import { readEstateDiff } from '../src/effects/read-change.ts';
 import { createReferenceCache, type ReferenceCache } from '../src/effects/reference-cache.ts';
 import { pickSnapshot } from '../src/estate/read-snapshot.ts';
 import { draftSchema } from '../src/estate/schema-form.ts';
-import { watchReferences } from '../src/health/broken-references.ts';
-import { readRule } from '../src/minions/membership/rule.ts';
-import { findGains } from '../src/pipeline/checks/recipes.ts';
+import { createBrokenReferenceCheck } from '../src/health/broken-references.ts';
+import { parseRule } from '../src/minions/membership/rule.ts';
+import { findRecipeGains } from '../src/pipeline/checks/recipes.ts';
 import { completeMemberships } from '../src/pipeline/memberships.ts';
-import { createSchemas } from '../src/schemas/schemas.ts';
+import { createSchemaEngine } from '../src/schemas/schemas.ts';
 import {
-  create,
-  findFacts,
-  join,
-  listEnvs,
-  openEstate,
-  place,
-  protect,
-  recipe,
-  targetOf,
-  tell,
+  buildPasswordRecipe,
+  createPillar,
+  findApprovalFacts,
+  openTestEstate,
+  putCollection,
+  putInventory,
+  putMasterEnvs,
+  putMinion,
+  putProtection,
+  toScopeTarget,
 } from './narrow-estate.ts';
 
 /** Each collection's parent. A collection can move only below one that is listed before it. */
@@ -53,7 +53,7 @@ const COLLECTIONS = Object.keys(PARENTS);
 const MINIONS = [...'abcdefghij'].map((letter) => `${letter}.example`);
 const FULL_PAGE = { after: undefined, limit: 100 };
 
-const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
+const schemas = createSchemaEngine({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
 after(() => schemas[Symbol.asyncDispose]());
 
 const name = fc.constantFrom('x', 'y', 'z');
@@ -64,7 +64,7 @@ const leaf = fc.oneof(
   { weight: 5, arbitrary: fc.nat(2) },
   name.map((target) => ({ '!ref': `${target}:k` })),
   fc.constant({ '!ref': 'colonnade:grains:site' }),
-  fc.constantFrom({ '!remove': null }, recipe()),
+  fc.constantFrom({ '!remove': null }, buildPasswordRecipe()),
 );
 const write = fc.record({
   scope: fc.oneof(
@@ -101,10 +101,10 @@ const rule = fc.oneof(
 const otherMutation = fc.oneof(
   fc
     .tuple(minion, fc.shuffledSubarray(COLLECTIONS.slice(0, -1), { maxLength: 2 }))
-    .map(([id, ids]) => join(id, ids)),
+    .map(([id, ids]) => putMinion(id, ids)),
   fc
     .tuple(minion, fc.option(site, { freq: 3 }))
-    .map(([id, siteName]) => tell(id, siteName === null ? {} : { site: siteName })),
+    .map(([id, siteName]) => putInventory(id, siteName === null ? {} : { site: siteName })),
   fc
     .tuple(fc.constantFrom('db', 'lab'), rule)
     .map(([id, text]): Mutation => ({ kind: 'collection.rule', id, rule: text, expect: undefined })),
@@ -116,8 +116,8 @@ const otherMutation = fc.oneof(
     return { kind: 'schema.put', expect: undefined, record };
   }),
   fc.oneof(
-    fc.constantFrom(undefined, 'eu', 'web').map((parent) => place('shop', parent)),
-    fc.constantFrom(listEnvs([]), listEnvs(['dev'])),
+    fc.constantFrom(undefined, 'eu', 'web').map((parent) => putCollection('shop', parent)),
+    fc.constantFrom(putMasterEnvs([]), putMasterEnvs(['dev'])),
     minion.map((id): Mutation => ({ kind: 'minion.delete', master: 'm', id, expect: undefined })),
   ),
 );
@@ -134,7 +134,7 @@ type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 async function toMutations(store: EstateStore, [writes, mutation]: Step): Promise<Mutation[]> {
   const exists = async (id: string) => (await store.getMinion('m', id)) !== undefined;
   if (mutation?.kind === 'minion.delete') {
-    const minionPillars = await store.pickPillars({ pillarenv: [targetOf(mutation.id).pillarenv] });
+    const minionPillars = await store.pickPillars({ pillarenv: [toScopeTarget(mutation.id).pillarenv] });
     const deletions = minionPillars.map(
       ({ pid }): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined }),
     );
@@ -150,14 +150,14 @@ async function toMutations(store: EstateStore, [writes, mutation]: Step): Promis
   } else if (mutation?.kind === 'schema.put') {
     mutations.push({ ...mutation, expect: (await store.getSchema(mutation.record.id))?.tick ?? 'absent' });
   } else if (mutation !== null) mutations.push(mutation);
-  const find = ({ tgtType, tgtId, pillarenv }: ReturnType<typeof targetOf>, pillarName: string) =>
+  const find = ({ tgtType, tgtId, pillarenv }: ReturnType<typeof toScopeTarget>, pillarName: string) =>
     store.findPillar(tgtType, tgtId, pillarName, pillarenv);
   for (const { scope, pillar, movesTo } of writes) {
     if (MINIONS.includes(scope) && !(await exists(scope))) continue;
-    const creation = create(scope, pillar[0], pillar[1]);
+    const creation = createPillar(scope, pillar[0], pillar[1]);
     const { value, isSecret } = creation.record;
-    const { pid, tick = 0 } = (await find(targetOf(scope), pillar[0])) ?? {};
-    const destination = { ...targetOf(movesTo ?? scope), name: pillar[0] };
+    const { pid, tick = 0 } = (await find(toScopeTarget(scope), pillar[0])) ?? {};
+    const destination = { ...toScopeTarget(movesTo ?? scope), name: pillar[0] };
     // A second write could take the same place.
     const canMove =
       pillar[1] !== null && writes.length === 1 && (await find(destination, destination.name)) === undefined;
@@ -171,7 +171,7 @@ async function toMutations(store: EstateStore, [writes, mutation]: Step): Promis
 }
 
 async function describeEffects(store: EstateStore, references: ReferenceCache, mutations: Mutation[]) {
-  let getCoverage: CoverageOf | undefined;
+  let getCoverage: CoverageLookup | undefined;
   const warnings: string[] = [];
   const effects = await findEffects(store, references, mutations, {
     schemas,
@@ -208,19 +208,22 @@ async function countBroken(store: EstateStore): Promise<number> {
   const envs = ['auto', ...((await store.getMaster('m'))?.envs ?? []).map((env) => `auto,${env}`)];
   let count = 0;
   for (const minionRecord of (await store.listMinions({}, FULL_PAGE)).rows) {
-    const grains = grainsOf(await store.getInventory('m', minionRecord.id));
+    const grains = getInventoryGrains(await store.getInventory('m', minionRecord.id));
     let problemCount = 0;
     for (const env of envs) {
       const { scopes } = resolveScopes(env, minionRecord, tree);
       const snapshot = await pickSnapshot(store, { scopes });
-      const keys = layeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
+      const keys = toLayeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
       const options = {
-        facts: factsOf('m', minionRecord.id),
+        facts: buildMinionFacts('m', minionRecord.id),
         grains,
         supposesGenerated: true,
         mostFaults: 100,
       };
-      const resolver = createResolver((pillarName) => keys.find((key) => key.name === pillarName), options);
+      const resolver = createOutlineResolver(
+        (pillarName) => keys.find((key) => key.name === pillarName),
+        options,
+      );
       for (const key of keys) resolver.resolve(key.name);
       problemCount += resolver.faults.length;
     }
@@ -236,35 +239,38 @@ async function assertMembershipsCurrent(store: EstateStore): Promise<void> {
     const inventory = await store.getInventory('m', minionRecord.id);
     const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
     const matchingCollections = collections.filter(
-      ({ rule }) => rule && ruleHolds(readRule(rule), { ...minionRecord, facts }),
+      ({ rule }) => rule && matchesRule(parseRule(rule), { ...minionRecord, facts }),
     );
     const ids = matchingCollections.map(({ id }) => id);
-    assert.deepEqual(minionRecord.byRule ?? [], fitRuled(namedCollections(minionRecord), ids));
+    assert.deepEqual(
+      minionRecord.byRule ?? [],
+      limitRuleMemberships(getExplicitCollections(minionRecord), ids),
+    );
   }
 }
 
 test('the narrow checks find exactly what the full ones do, while another process writes', async () => {
-  await using estate = await openEstate();
+  await using estate = await openTestEstate();
   const { store } = estate;
-  const marker = create('base', 'marker', 1);
+  const marker = createPillar('base', 'marker', 1);
   await estate.write([
     { kind: 'reviews.switch', isOn: true },
-    listEnvs(['dev'], 'absent'),
-    ...Object.entries(PARENTS).map(([id, parent]) => place(id, parent, 'absent')),
-    ...MINIONS.map((id, i) => join(id, [COLLECTIONS[i % 5] as string], 'absent')),
-    ...MINIONS.map((id) => tell(id, { site: 'fra' }, 'absent')),
-    ...['x', 'y', 'z'].map((pillarName) => create('base', pillarName, { k: 1 })),
-    ...['web', 'idle'].map(protect),
+    putMasterEnvs(['dev'], 'absent'),
+    ...Object.entries(PARENTS).map(([id, parent]) => putCollection(id, parent, 'absent')),
+    ...MINIONS.map((id, i) => putMinion(id, [COLLECTIONS[i % 5] as string], 'absent')),
+    ...MINIONS.map((id) => putInventory(id, { site: 'fra' }, 'absent')),
+    ...['x', 'y', 'z'].map((pillarName) => createPillar('base', pillarName, { k: 1 })),
+    ...['web', 'idle'].map(putProtection),
     marker,
   ]);
   // Writing the same value to `base` changes nothing, but makes a comparison visit every minion and collection.
   const { pid, value } = marker.record;
   const widening: Mutation = { kind: 'pillar.update', pid, expectTick: undefined, value, isSecret: false };
   const references = createReferenceCache(store);
-  const checkReferences = watchReferences(store, references);
+  const checkReferences = createBrokenReferenceCheck(store, references);
   const seen = new Set<string>();
 
-  for (const sampledStep of fc.sample(step, generatedCases(3000))) {
+  for (const sampledStep of fc.sample(step, getCaseCount(3000))) {
     const completed = await completeMemberships(store, await toMutations(store, sampledStep), {});
     const mutations = [...completed.mutations, ...completed.ruled.mutations];
     if (mutations.length === 0) continue;
@@ -273,13 +279,13 @@ test('the narrow checks find exactly what the full ones do, while another proces
     const full = await describeEffects(store, references, [...mutations, widening]);
     assert.deepEqual(narrow.found, full.found);
     if (narrow.coverage !== undefined) assert.deepEqual(narrow.coverage, full.coverage);
-    const { hash } = await findFacts(store, references, mutations);
-    assert.equal(hash, (await findFacts(store, references, [...mutations, widening])).hash);
+    const { hash } = await findApprovalFacts(store, references, mutations);
+    assert.equal(hash, (await findApprovalFacts(store, references, [...mutations, widening])).hash);
 
     await using view = await store.openView();
-    const change = await readChange(view, mutations);
+    const change = await readEstateDiff(view, mutations);
     const listGains = async (candidate: typeof change) =>
-      (await Array.fromAsync(findGains(view, candidate), toJson)).sort();
+      (await Array.fromAsync(findRecipeGains(view, candidate), toJson)).sort();
     const gains = await listGains(change);
     assert.deepEqual(gains, await listGains({ ...change, movesScopes: true }));
 
@@ -287,7 +293,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
       const collections = await store.listCollections();
       const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
       const touched = { scopes, collections: [collections, collections] as const, minions: new Map() };
-      const hits = await findHits(await store.listProtections(), touched, store);
+      const hits = await findProtectionHits(await store.listProtections(), touched, store);
       const trialResult = await estate.write(mutations, true).catch((error: unknown) => error);
       assert.ok(trialResult instanceof HeldError);
       assert.deepEqual(
@@ -300,7 +306,7 @@ test('the narrow checks find exactly what the full ones do, while another proces
     await estate.write(mutations);
     await assertMembershipsCurrent(store);
     const findings = await checkReferences();
-    assert.deepEqual(findings, await watchReferences(estate.other, references)());
+    assert.deepEqual(findings, await createBrokenReferenceCheck(estate.other, references)());
     const broken = await countBroken(store);
     assert.equal(Number(/\d+/u.exec(findings[0]?.problem?.title ?? '') ?? 0), broken);
 
@@ -349,41 +355,47 @@ function countRows<T extends object>(source: T, tally: { rows: number; known: We
 
 /** Returns the number of rows that each operation reads in an estate with four minions for each role. */
 async function measureReads(roles: number): Promise<Record<string, number>> {
-  await using estate = await openEstate();
+  await using estate = await openTestEstate();
   await estate.write([
     { kind: 'reviews.switch', isOn: true },
-    listEnvs([], 'absent'),
-    place('all', undefined, 'absent'),
+    putMasterEnvs([], 'absent'),
+    putCollection('all', undefined, 'absent'),
   ]);
   for (let i = 0; i < roles; i++) {
     const members = [...'abcd'].map((letter) => `${letter}.${i}`);
     await estate.write([
-      place(`role${i}`, 'all', 'absent'),
-      ...members.flatMap((id) => [join(id, [`role${i}`], 'absent'), tell(id, { site: 'fra' }, 'absent')]),
-      create(`role${i}`, `app${i}`, { site: { '!ref': 'colonnade:grains:site' }, password: recipe() }),
+      putCollection(`role${i}`, 'all', 'absent'),
+      ...members.flatMap((id) => [
+        putMinion(id, [`role${i}`], 'absent'),
+        putInventory(id, { site: 'fra' }, 'absent'),
+      ]),
+      createPillar(`role${i}`, `app${i}`, {
+        site: { '!ref': 'colonnade:grains:site' },
+        password: buildPasswordRecipe(),
+      }),
     ]);
   }
-  await estate.write([protect('all')]);
+  await estate.write([putProtection('all')]);
   const tally = { rows: 0, known: new WeakSet() };
   const store = countRows(estate.store, tally);
   const references = createReferenceCache(store);
-  const checkReferences = watchReferences(store, references);
+  const checkReferences = createBrokenReferenceCheck(store, references);
   const createHealthCheck = (mutation: Mutation) => () => estate.write([mutation]).then(checkReferences);
   const createGainsCheck = (mutation: Mutation) => async () => {
     await using view = await store.openView();
-    return await Array.fromAsync(findGains(view, await readChange(view, [mutation])));
+    return await Array.fromAsync(findRecipeGains(view, await readEstateDiff(view, [mutation])));
   };
-  const roleWrite = create('role0', 'copy', { '!ref': 'app0:site' });
+  const roleWrite = createPillar('role0', 'copy', { '!ref': 'app0:site' });
   const operations = {
     outcome: () => describeEffects(store, references, [roleWrite]),
-    proposal: () => findFacts(store, references, [roleWrite]),
-    recipe: createGainsCheck(create('role0', 'word', recipe())),
-    registration: createGainsCheck(join('new.0', ['role0'], 'absent')),
+    proposal: () => findApprovalFacts(store, references, [roleWrite]),
+    recipe: createGainsCheck(createPillar('role0', 'word', buildPasswordRecipe())),
+    registration: createGainsCheck(putMinion('new.0', ['role0'], 'absent')),
     'health after a role': createHealthCheck(roleWrite),
-    'health after a plain value in base': createHealthCheck(create('base', 'motd', 1)),
-    'health after an inventory': createHealthCheck(tell('a.1', {})),
-    'health while a minion is broken': createHealthCheck(create('a.0', 'own', 1)),
-    'health after a new collection': createHealthCheck(place('new', 'all', 'absent')),
+    'health after a plain value in base': createHealthCheck(createPillar('base', 'motd', 1)),
+    'health after an inventory': createHealthCheck(putInventory('a.1', {})),
+    'health while a minion is broken': createHealthCheck(createPillar('a.0', 'own', 1)),
+    'health after a new collection': createHealthCheck(putCollection('new', 'all', 'absent')),
   };
   await checkReferences();
   const counts: Record<string, number> = {};
@@ -407,17 +419,23 @@ test('a change to one collection or minion reads no more rows in a larger estate
 });
 
 test('health rechecks all minions after any change to base that can break a reference', async () => {
-  await using estate = await openEstate();
-  const pillars = [create('base', 'x', { k: 1 }), create('base', 'colonnade_merge', { x: 'deep' })] as const;
-  await estate.write([listEnvs([], 'absent'), place('web', undefined, 'absent')]);
-  await estate.write([join('a.example', ['web'], 'absent'), ...pillars]);
-  await estate.write([create('web', 'x', { l: 1 }), create('web', 'app', { '!ref': 'x:k' })]);
+  await using estate = await openTestEstate();
+  const pillars = [
+    createPillar('base', 'x', { k: 1 }),
+    createPillar('base', 'colonnade_merge', { x: 'deep' }),
+  ] as const;
+  await estate.write([putMasterEnvs([], 'absent'), putCollection('web', undefined, 'absent')]);
+  await estate.write([putMinion('a.example', ['web'], 'absent'), ...pillars]);
+  await estate.write([createPillar('web', 'x', { l: 1 }), createPillar('web', 'app', { '!ref': 'x:k' })]);
   const concurrentWrites: Mutation[] = [];
   const openView = async () => {
     if (concurrentWrites.length > 0) await estate.write(concurrentWrites.splice(0));
     return await estate.store.openView();
   };
-  const checkReferences = watchReferences({ ...estate.store, openView }, createReferenceCache(estate.store));
+  const checkReferences = createBrokenReferenceCheck(
+    { ...estate.store, openView },
+    createReferenceCache(estate.store),
+  );
   const writeAndGetTitle = async (mutation: Mutation) => {
     await estate.write([mutation]);
     return (await checkReferences())[0]?.problem?.title;
@@ -431,11 +449,11 @@ test('health rechecks all minions after any change to base that can break a refe
     assert.equal(await writeAndGetTitle(update(pillar, fromPlain({}))), broken);
     assert.equal(await writeAndGetTitle(update(pillar)), undefined);
   }
-  const grainReference = create('base', 'y', { '!ref': 'colonnade:grains:site' });
+  const grainReference = createPillar('base', 'y', { '!ref': 'colonnade:grains:site' });
   assert.equal(await writeAndGetTitle(grainReference), broken);
   assert.equal(await writeAndGetTitle(update(grainReference, fromPlain({}))), undefined);
   // This write lands after the check has read the changed keys, but before it reads the pillars.
   concurrentWrites.push(update(pillars[0], fromPlain({})));
-  await writeAndGetTitle(place('db', undefined, 'absent'));
+  await writeAndGetTitle(putCollection('db', undefined, 'absent'));
   assert.equal((await checkReferences())[0]?.problem?.title, broken);
 });

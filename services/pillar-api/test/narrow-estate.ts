@@ -7,12 +7,12 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { previewFacts } from '../src/approvals/facts.ts';
 import { findEffects, type WatchedChange } from '../src/effects/effects.ts';
 import type { ReferenceCache } from '../src/effects/reference-cache.ts';
-import { actorNamed } from '../src/estate/pipeline-types.ts';
-import { writeRuled } from '../src/minions/membership/settle.ts';
+import { createNamedActor } from '../src/estate/pipeline-types.ts';
+import { buildMembershipWrite } from '../src/minions/membership/settle.ts';
 import { compareRecords } from '../src/pipeline/records.ts';
 
 /** `store` and `other` share one file, the way that two processes do. Only `other` writes. */
-export async function openEstate() {
+export async function openTestEstate() {
   await using stack = new AsyncDisposableStack();
   const path = `${stack.use(await tempDir('narrow')).path}/estate.sqlite`;
   const other = stack.use(await openSqliteStore({ path }));
@@ -24,13 +24,13 @@ export async function openEstate() {
 }
 
 /** Minions have a dot in their IDs. */
-export function targetOf(scope: string) {
+export function toScopeTarget(scope: string) {
   if (scope === 'base' || scope === 'dev') return { ...rootTarget, pillarenv: scope };
   return scope.includes('.') ? minionTarget(scope, 'm') : collectionTarget(scope, 'ann');
 }
 
 /** A value with a marker becomes an outline. */
-export function create(
+export function createPillar(
   scope: string,
   name: string,
   plain: unknown,
@@ -39,22 +39,25 @@ export function create(
   const value = isSecret
     ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden: false })
     : fromPlain(plain);
-  return { kind: 'pillar.create', record: { pid: randomUUID(), ...targetOf(scope), name, value, isSecret } };
+  return {
+    kind: 'pillar.create',
+    record: { pid: randomUUID(), ...toScopeTarget(scope), name, value, isSecret },
+  };
 }
 
-export function join(id: string, collections: readonly string[], expect?: 'absent'): Mutation {
+export function putMinion(id: string, collections: readonly string[], expect?: 'absent'): Mutation {
   return { kind: 'minion.put', expect, record: { master: 'm', id, collections, registeredBy: 'ann' } };
 }
 
-export function place(id: string, parentId: string | undefined, expect?: 'absent'): Mutation {
+export function putCollection(id: string, parentId: string | undefined, expect?: 'absent'): Mutation {
   return { kind: 'collection.put', expect, record: { id, name: id, parentId, owner: 'ann' } };
 }
 
-export function listEnvs(envs: readonly string[], expect?: 'absent'): Mutation {
+export function putMasterEnvs(envs: readonly string[], expect?: 'absent'): Mutation {
   return { kind: 'master.put', expect, record: { id: 'm', envs, tokenIds: [], onUnknownMinion: 'refuse' } };
 }
 
-export function tell(id: string, grains: object, expect?: 'absent'): Mutation {
+export function putInventory(id: string, grains: object, expect?: 'absent'): Mutation {
   return {
     kind: 'inventory.put',
     expect,
@@ -62,17 +65,17 @@ export function tell(id: string, grains: object, expect?: 'absent'): Mutation {
   };
 }
 
-export function protect(collection: string): Mutation {
+export function putProtection(collection: string): Mutation {
   const people = { approvers: ['lead'], approvals: 1, trusted: [], onCall: [], tokens: [] };
   return { kind: 'protection.put', expect: 'absent', record: { id: collection, collection, ...people } };
 }
 
-export function recipe(): object {
+export function buildPasswordRecipe(): object {
   return { '!generate': { type: 'password', per: 'minion', state: { id: '0123456789abcdef' } } };
 }
 
 /** Returns what an approval of these mutations would cover. */
-export async function findFacts(
+export async function findApprovalFacts(
   store: EstateStore,
   references: ReferenceCache,
   mutations: readonly Mutation[],
@@ -80,11 +83,11 @@ export async function findFacts(
   const preview = async ({ watch }: WatchedChange) => ({
     mutations,
     records: await compareRecords(store, mutations),
-    ruled: writeRuled([]),
+    ruled: buildMembershipWrite([]),
     effects: await findEffects(store, references, mutations, { watch }),
   });
   type FactsDeps = Parameters<typeof previewFacts>[0];
   const deps = { estate: { store, preview }, references, config: {} } as unknown as FactsDeps;
-  const change = { door: 'pillar', actor: actorNamed('ann'), mutations } as const;
+  const change = { door: 'pillar', actor: createNamedActor('ann'), mutations } as const;
   return (await previewFacts(deps, change, Number.MAX_SAFE_INTEGER)).facts;
 }

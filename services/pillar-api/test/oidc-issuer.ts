@@ -1,7 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { type CryptoKey, exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from 'jose';
-import { freePort } from '../../../test/support/free-port.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 
 /** An OpenID Connect issuer on its own port, with discovery, changeable keys and arbitrary tokens. */
 export type OidcIssuer = AsyncDisposable & {
@@ -27,7 +27,7 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
   const keys = new Map<string, Key>();
   const requestCounts = new Map<string, number>();
   let server: Server | undefined;
-  const port = await freePort();
+  const port = await findFreePort();
   let newestKid = '';
   const issuer: OidcIssuer = {
     url: '',

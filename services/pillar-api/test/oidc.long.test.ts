@@ -9,7 +9,7 @@ import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import type { JWK, JWTPayload } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
 import { type OidcIssuer, startOidcIssuer } from './oidc-issuer.ts';
-import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, assertProblem, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const AUDIENCE = 'colonnade';
 const ROLES = [
@@ -30,7 +30,7 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
     issuer = await startOidcIssuer(AUDIENCE);
     const file = path.join(dir.path, 'roles.json');
     await writeFile(file, JSON.stringify(ROLES));
-    world = await startWorld({
+    world = await startApiWorld({
       env: {
         OIDC_ISSUER: issuer.url,
         OIDC_AUDIENCE: AUDIENCE,
@@ -53,12 +53,12 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
   const assertRefused = async (token: string, pattern: RegExp) => {
     const response = await client(token).send('GET', '/whoami');
     assertProblem(response, 401, 'unauthorized');
-    assert.match(String(plain(response).detail), pattern);
+    assert.match(String(toPlainBody(response).detail), pattern);
   };
 
   test("groups map to roles, and the user is the token's subject", async () => {
     const olga = client(await signToken(['staff', 'web', 'unheard-of']));
-    const me = plain(await olga.send('GET', '/whoami'));
+    const me = toPlainBody(await olga.send('GET', '/whoami'));
     assert.deepEqual(
       [me.sub, me.token_id, me.roles, me.scoped_roles],
       ['olga', null, ['viewer'], [{ role: 'editor', collections: ['web'] }]],
@@ -69,7 +69,7 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
       'forbidden',
     );
     const created = await sendPlain(olga, 'POST', '/collections', { id: 'web', name: 'Web' });
-    assert.deepEqual([created.status, plain(created).owner], [201, 'olga']);
+    assert.deepEqual([created.status, toPlainBody(created).owner], [201, 'olga']);
     const pillar = { tgt_type: 'root', name: 'x', value: 1 };
     assertProblem(await sendPlain(olga, 'POST', '/pillars', pillar), 403, 'forbidden');
     const pillarBody = { tgt_type: 'collection', collection_id: 'web', name: 'x', value: 1 };
@@ -78,7 +78,7 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
       created_by: 'somebody',
     });
     assertProblem(spoofedResponse, 422, 'unprocessable', 'created_by');
-    assert.equal(plain(await sendPlain(olga, 'POST', '/pillars', pillarBody)).created_by, 'olga');
+    assert.equal(toPlainBody(await sendPlain(olga, 'POST', '/pillars', pillarBody)).created_by, 'olga');
   });
 
   test('a user in no configured group can do nothing', async () => {
@@ -113,7 +113,7 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
 
   test('a subject with colons gets a name of its own, which no other subject can take', async () => {
     const fetchUserName = async (sub: string) =>
-      String(plain(await client(await signToken(['staff'], { sub })).send('GET', '/whoami')).sub);
+      String(toPlainBody(await client(await signToken(['staff'], { sub })).send('GET', '/whoami')).sub);
     const subjects = ['f:ldap:ann', 'f;ldap:ann', 'f_ldap_ann', 'f%3Aldap%3Aann', `f:${'ü'.repeat(200)}`];
     const names = await Promise.all(subjects.map(fetchUserName));
     assert.match(names[0] ?? '', /^f_ldap_ann~sub-[0-9a-f]{32}$/u);
@@ -122,14 +122,14 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
     for (const name of names) assert.ok(zUserSub.safeParse(name).success, name);
     await assertRefused(await signToken(['staff'], { sub: names[0] ?? '' }), /"sub"/u);
     const token = await signToken(['staff'], { sub: 'f:ldap:ann' });
-    const { id } = plain(await sendPlain(world.admin, 'POST', '/revocations', { sub: 'f:ldap:ann' }));
+    const { id } = toPlainBody(await sendPlain(world.admin, 'POST', '/revocations', { sub: 'f:ldap:ann' }));
     await assertRefused(token, /revoked/u);
     await world.admin.call('DELETE', `/revocations/${id}`);
   });
 
   test('a claim whose name has dots is found by its whole name', async () => {
     const dora = client(await issuer.sign({ sub: 'dora', 'realm.groups': ['staff'] }));
-    assert.deepEqual(plain(await dora.send('GET', '/whoami')).roles, ['viewer']);
+    assert.deepEqual(toPlainBody(await dora.send('GET', '/whoami')).roles, ['viewer']);
   });
 
   test('a user in 200 groups signs in, and one in more is told what to do', async () => {
@@ -227,7 +227,7 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
     const revoke = (body: object) => sendPlain(world.admin, 'POST', '/revocations', body);
     assert.equal((await client(first).send('GET', '/whoami')).status, 200);
     const created = await revoke({ sub: 'rita' });
-    assert.deepEqual([created.status, plain(created).sub], [201, 'rita']);
+    assert.deepEqual([created.status, toPlainBody(created).sub], [201, 'rita']);
     await assertRefused(first, /revoked/u);
     assertProblem(await createApiClient(second.url, first).send('GET', '/whoami'), 401, 'unauthorized');
     assert.equal((await client(other).send('GET', '/whoami')).status, 200);
@@ -243,9 +243,9 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
       200,
       'the issuer let her in again',
     );
-    const revocations = plain(await world.admin.send('GET', '/revocations')).items as { id: string }[];
+    const revocations = toPlainBody(await world.admin.send('GET', '/revocations')).items as { id: string }[];
     assert.equal(revocations.length, 2);
-    const tokens = JSON.stringify(plain(await world.admin.send('GET', '/tokens')));
+    const tokens = JSON.stringify(toPlainBody(await world.admin.send('GET', '/tokens')));
     assert.ok(!tokens.includes('revoked.'), 'they are no tokens');
     for (const { id } of revocations) {
       assertProblem(await world.admin.send('DELETE', `/tokens/${id}`), 404, 'not_found');
@@ -263,13 +263,13 @@ describe('bearer tokens from an OpenID Connect issuer', () => {
     const created = await sendPlain(olga, 'POST', '/pillars', secret);
     assert.equal(created.status, 201);
     for (const [url, body] of [
-      [`/pillars/${plain(created).pid}/reveal`],
+      [`/pillars/${toPlainBody(created).pid}/reveal`],
       ['/masters', { id: 'oidc' }],
       ['/tokens', { sub: 'x', roles: ['secret-reader'] }],
     ] as const) {
       const response = await sendPlain(olga, 'POST', url, body);
       assertProblem(response, 403, 'forbidden');
-      assert.match(String(plain(response).detail), /API token/u);
+      assert.match(String(toPlainBody(response).detail), /API token/u);
     }
     const bootstrap = world.adminToken.split('_')[1];
     assertProblem(await olga.send('DELETE', `/tokens/${bootstrap}`), 403, 'forbidden');

@@ -8,9 +8,9 @@ import * as h from '../../../packages/estate-store/test/adapter-suite/harness.ts
 import { openCountedMongo, openCountedSqlite } from '../../../test/support/counted-store.ts';
 import { skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { createReferenceCache } from '../src/effects/reference-cache.ts';
-import { everyRow } from '../src/estate/estate.ts';
-import { openPast } from '../src/explain/past.ts';
-import { findForMinion } from '../src/exposure/of-minion.ts';
+import { iterateRows } from '../src/estate/estate.ts';
+import { openPastView } from '../src/explain/past.ts';
+import { findMinionExposure } from '../src/exposure/of-minion.ts';
 import { listRecentChanges } from '../src/history/recent-changes.ts';
 
 /** On SQLite, the old estate has over 20,000 versions in one scope. */
@@ -51,7 +51,7 @@ async function growHistory(store: EstateStore, pids: readonly string[], rounds: 
   const list = async (span: typeof ALL_TIME, length: number) =>
     assert.equal((await listRecentChanges(store, SCOPES, span, FIRST_PAGE)).rows.length, length);
   const explain = async (at: number | string) => {
-    const marks = await (await openPast(store, at, SCOPES)).scope('base');
+    const marks = await (await openPastView(store, at, SCOPES)).scope('base');
     assert.deepEqual(
       marks.map((mark) => mark.tick),
       pids.map(() => tick),
@@ -63,10 +63,10 @@ async function growHistory(store: EstateStore, pids: readonly string[], rounds: 
     'the changes since a time': () => list({ ...ALL_TIME, sinceMs: nowMs }, 1),
     'the past at a clock': () => explain(tick),
     'the past at a time': () => explain(new Date(nowMs - 1).toISOString()),
-    'the deleted pillars': () => Array.fromAsync(everyRow((page) => store.listDeleted({}, page))),
+    'the deleted pillars': () => Array.fromAsync(iterateRows((page) => store.listDeleted({}, page))),
     async "a minion's exposure"() {
       const minion = { master: 'm', id: 'web', collections: [] };
-      const { findings } = await findForMinion({ store, bus, call: startCall(60_000) }, minion);
+      const { findings } = await findMinionExposure({ store, bus, call: startCall(60_000) }, minion);
       assert.ok(findings.some(({ pillar }) => pillar.pid === 'left'));
     },
   };
@@ -143,7 +143,7 @@ for (const { name, open, pillars, skip } of STORES) {
       .sort((a, b) => b.tick - a.tick);
     for (const span of [ALL_TIME, { sinceMs: 20, untilMs: 90 }, { ...ALL_TIME, sinceMs: 35 }])
       for (const limit of [1, 3, 50]) {
-        const actual = everyRow(({ after }) => listRecentChanges(store, SCOPES, span, { after, limit }));
+        const actual = iterateRows(({ after }) => listRecentChanges(store, SCOPES, span, { after, limit }));
         const expected = changes.filter(({ updatedAtMs: ms }) => ms >= span.sinceMs && ms < span.untilMs);
         assert.deepEqual(
           await Array.fromAsync(actual, ({ version }) => formatVersion(version)),
@@ -158,11 +158,12 @@ for (const { name, open, pillars, skip } of STORES) {
         ({ op, pillarenv }) => op !== 'delete' && pillarenv === 'base',
       );
       assert.deepEqual(
-        (await (await openPast(store, tick, SCOPES)).scope('base')).map(formatVersion),
+        (await (await openPastView(store, tick, SCOPES)).scope('base')).map(formatVersion),
         versionsInScope.map(formatVersion),
       );
     }
-    const findTickAt = async (ms: number) => (await openPast(store, new Date(ms).toISOString(), SCOPES)).tick;
+    const findTickAt = async (ms: number) =>
+      (await openPastView(store, new Date(ms).toISOString(), SCOPES)).tick;
     assert.deepEqual(await Promise.all([19, 50, 90, 95].map(findTickAt)), [1, 2, 6, 7]);
   });
 }

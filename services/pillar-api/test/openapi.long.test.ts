@@ -12,17 +12,17 @@ import {
   OPERATIONS,
   type Operation,
 } from '@colonnade/contracts';
-import type { ApiAnswer } from '@colonnade/embedded';
-import { canonicalText, type Value } from '@colonnade/value';
+import type { ApiClientResponse } from '@colonnade/embedded';
+import { stringifyCanonical, type Value } from '@colonnade/value';
 import { z } from 'zod';
-import { schemaChecker } from '../../../test/support/api-documents.ts';
+import { createSchemaChecker } from '../../../test/support/api-documents.ts';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { buildInlineOpenApi, buildOpenApi } from '../src/openapi/build.ts';
 import { allRoutes } from '../src/routes/index.generated.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
-import { exampleSteps, type Step } from './examples.ts';
-import { plain, sendPlain } from './support.ts';
+import { type ExampleStep, listExampleSteps } from './examples.ts';
+import { sendPlain, toPlainBody } from './support.ts';
 
 test('the committed document matches the code, and every operation has exactly one route', async () => {
   const file = new URL('../openapi.generated.json', import.meta.url);
@@ -46,18 +46,18 @@ const PATHS = INLINE.paths as Record<string, Record<string, OpenApiOperation>>;
 const RESPONSE_SCHEMAS = Object.entries((INLINE.components as { schemas: object }).schemas).filter(
   ([name]) => !['Rule', 'CloudEvent'].includes(name),
 );
-const assertMatchesSchema = schemaChecker(buildOpenApi());
+const assertMatchesSchema = createSchemaChecker(buildOpenApi());
 
 /** Checks an example's response against the named schemas that clients get. */
-function assertDocumented({ operation }: Step, actualResponse: ApiAnswer): void {
+function assertDocumented({ operation }: ExampleStep, actualResponse: ApiClientResponse): void {
   const [path, method] = [operation.path.replace(/:(\w+)/gu, '{$1}'), operation.method.toLowerCase()];
   if (PATHS[path]?.[method]?.responses[actualResponse.status]?.content?.['application/json'] === undefined)
     return;
   const response = ['paths', path, method, 'responses', String(actualResponse.status)];
-  assertMatchesSchema([...response, 'content', 'application/json', 'schema'], plain(actualResponse));
+  assertMatchesSchema([...response, 'content', 'application/json', 'schema'], toPlainBody(actualResponse));
 }
 
-function requiresIfMatch({ operation }: Step): boolean {
+function requiresIfMatch({ operation }: ExampleStep): boolean {
   const documented = PATHS[operation.path.replace(/:(\w+)/gu, '{$1}')]?.[operation.method.toLowerCase()];
   return documented?.parameters?.some(({ name, required }) => name === 'If-Match' && required) === true;
 }
@@ -99,7 +99,7 @@ test('a new pillar links to its update operation, which requires If-Match', () =
     'path.pid': '$response.body#/pid',
     'header.If-Match': '$response.header.ETag',
   });
-  const required = exampleSteps()
+  const required = listExampleSteps()
     .filter(requiresIfMatch)
     .map(({ operation }) => operation.name);
   assert.ok(required.includes('PUT /pillars/:pid'));
@@ -151,7 +151,7 @@ describe('the served document', () => {
   });
   after(() => resources.disposeAsync());
 
-  for (const step of exampleSteps()) {
+  for (const step of listExampleSteps()) {
     const { operation, example } = step;
     test(`${operation.name}: ${operation.summary}`, async () => {
       if (example.refused === undefined && requiresIfMatch(step)) {
@@ -193,19 +193,19 @@ describe('the served document', () => {
       { 'if-match': '*' },
     );
 
-    const approver = plain(await sendPlain(api, 'POST', '/tokens', { sub: 'lead', roles: ['viewer'] }));
+    const approver = toPlainBody(await sendPlain(api, 'POST', '/tokens', { sub: 'lead', roles: ['viewer'] }));
     const protection = { collection: 'above', approvers: ['lead'] };
     await sendPlain(api, 'PUT', '/protections/prod', protection, { 'if-none-match': '*' });
     const writeWithMode = async (mode: string, name: string) => {
       const pillar = { tgt_type: 'root', name, value: 1 };
-      return plain(
+      return toPlainBody(
         await sendPlain(api, 'POST', `/pillars?${mode}=true`, pillar, { 'colonnade-reason': 'Why' }),
       );
     };
     await writeWithMode('emergency', 'first');
     await api.call('POST', `/proposals/${(await writeWithMode('propose', 'second')).id}/close`);
     const proposal = `/proposals/${(await writeWithMode('propose', 'third')).id}`;
-    const { digest } = plain(await api.call('GET', `${proposal}/effects`));
+    const { digest } = toPlainBody(await api.call('GET', `${proposal}/effects`));
     await sendPlain(
       api,
       'POST',
@@ -224,7 +224,11 @@ describe('the served document', () => {
       const schema: z.ZodType = EVENT_DATA[type];
       // Decoding drops unknown fields and fills in missing facts, so only data that fits exactly comes back the same.
       for (const data of await fetchEventData(type))
-        assert.equal(canonicalText(encodeTree(schema, decodeTree(schema, data))), canonicalText(data), type);
+        assert.equal(
+          stringifyCanonical(encodeTree(schema, decodeTree(schema, data))),
+          stringifyCanonical(data),
+          type,
+        );
     }
   });
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import type { AuditEntry, Explained, HealthReport } from '@colonnade/contracts';
+import type { AuditEntry, ExplainResponse, HealthReport } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { assertProblem, plain, sendPlain } from './support.ts';
+import { assertProblem, sendPlain, toPlainBody } from './support.ts';
 
 type Version = { op: string; name: string; value: unknown; clock: number; previous?: Version };
 
@@ -21,12 +21,12 @@ const MEMBERS = {
 };
 const LONG_WAIT = { limitMs: 60_000 };
 let world: TestStack;
-let write: ReturnType<typeof writeEstate>;
+let write: ReturnType<typeof createEstateWriter>;
 const pids: string[] = [];
 
-const get = async <T>(url: string, api = world.api) => plain(await api.call('GET', url)) as T;
+const get = async <T>(url: string, api = world.api) => toPlainBody(await api.call('GET', url)) as T;
 const explain = (id: string, extraQuery = '') =>
-  get<Explained>(`/explain?master=salt&minion_id=${id}${extraQuery}`);
+  get<ExplainResponse>(`/explain?master=salt&minion_id=${id}${extraQuery}`);
 
 /** Reads a list in pages of two. */
 async function list<T>(url: string): Promise<T[]> {
@@ -40,13 +40,13 @@ async function list<T>(url: string): Promise<T[]> {
 }
 
 async function createToken(body: object) {
-  const { id, token } = plain(await sendPlain(world.api, 'POST', '/tokens', body));
+  const { id, token } = toPlainBody(await sendPlain(world.api, 'POST', '/tokens', body));
   return { id, api: createApiClient(world.stack.api.url, String(token)) };
 }
 
 before(async () => {
-  world = await stackForTests();
-  write = writeEstate(world.api);
+  world = await startTestStack();
+  write = createEstateWriter(world.api);
   await world.addMaster('salt');
   await write.collection('web');
   await write.collection('shop', 'web');
@@ -92,7 +92,7 @@ test('the impact of each pillar agrees with what the merger explains for every m
 test('current and past layers include their value and user, and an overridden secret stays masked', async () => {
   const { clock } = await explain('a');
   const { api } = await createToken({ sub: 'deploy', roles: ['editor'] });
-  await writeEstate(api).update(pids[0] ?? '', 'later');
+  await createEstateWriter(api).update(pids[0] ?? '', 'later');
   const fetchLayers = async (extraQuery: string) =>
     (await explain('a', extraQuery)).keys[0]?.overrode.map(({ value, by }) => `${value} ${by}`);
   const nearer = ['shop bootstrap-admin', '******* bootstrap-admin'];
@@ -122,7 +122,7 @@ test("a minion's changes and a pillar's versions are listed newest first, includ
 
 test('the audit log can be searched by user, kind, object and time', async () => {
   const { api } = await createToken({ sub: 'audited', roles: ['editor', 'secret-reader'] });
-  const { pid } = await writeEstate(api).pillar(ROOT, 'pin', 'hidden', true);
+  const { pid } = await createEstateWriter(api).pillar(ROOT, 'pin', 'hidden', true);
   await api.call('POST', `/pillars/${pid}/reveal`);
   await api.call('POST', '/scopes/restore', { pillarenv: 'base', at: 1n, pids: [pid], dry_run: true });
   assertProblem(await api.send('GET', '/audit'), 403, 'forbidden');

@@ -1,4 +1,4 @@
 import { describe } from 'node:test';
-import { testPeople } from './people-suite.ts';
+import { definePeopleTests } from './people-suite.ts';
 
-describe('people, on SQLite', () => testPeople(async () => ({})));
+describe('people, on SQLite', () => definePeopleTests(async () => ({})));

@@ -2,14 +2,14 @@
 import { after, before, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import { checkRandomChanges, type Stage } from './change-steps.ts';
-import { serveHooks } from './deletion-hooks.ts';
+import { type ChangeTestContext, checkRandomChanges } from './change-steps.ts';
+import { serveFakeHooks } from './deletion-hooks.ts';
 import { inProcess } from './in-process.ts';
 import { checkProtectedChanges } from './protected-steps.ts';
-import { startWorld } from './support.ts';
+import { startApiWorld } from './support.ts';
 
 const resources = new AsyncDisposableStack();
-let context: Stage;
+let context: ChangeTestContext;
 let hookRuns: string[];
 before(async () => {
   const env = {
@@ -18,8 +18,8 @@ before(async () => {
     REQUEST_BUDGET_MS: '30000',
     LOG_LEVEL: 'warn',
   };
-  const world = resources.use(await startWorld({ start: inProcess, env }));
-  hookRuns = await serveHooks(world);
+  const world = resources.use(await startApiWorld({ start: inProcess, env }));
+  hookRuns = await serveFakeHooks(world);
   const masters = ['east', 'west'] as const;
   for (const id of masters) await world.admin.call('POST', '/masters', fromPlain({ id }));
   await world.admin.call('PUT', '/review', fromPlain({ enabled: true }), { 'if-match': '*' });

@@ -2,22 +2,22 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM } from '@colonnade/contracts';
-import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
+import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { recordOf } from '../src/bulk/planned.ts';
-import { auditOf } from '../src/estate/audit-changes.ts';
-import type { Door } from '../src/estate/pipeline-types.ts';
-import { refuses } from '../src/pipeline/doors.ts';
-import { serveHooks } from './deletion-hooks.ts';
+import { toRecordChange } from '../src/bulk/planned.ts';
+import { toAuditChange } from '../src/estate/audit-changes.ts';
+import type { EntryPoint } from '../src/estate/pipeline-types.ts';
+import { isCheckEnforced } from '../src/pipeline/doors.ts';
+import { serveFakeHooks } from './deletion-hooks.ts';
 import {
   type ApiWorld,
   assertProblem,
-  auditRecords,
-  plain,
+  readAuditRecords,
   readStream,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 type Row = Record<string, unknown>;
@@ -26,10 +26,10 @@ let world: ApiWorld;
 let editor: ApiClient;
 let hookRuns: string[];
 before(async () => {
-  world = await startWorld({
+  world = await startApiWorld({
     env: { DELETION_HOOKS: 'required', DENIALS_PER_MINUTE: '10000', REQUEST_BUDGET_MS: '30000' },
   });
-  hookRuns = await serveHooks(world);
+  hookRuns = await serveFakeHooks(world);
   editor = await world.as(['editor']);
   for (const id of ['east', 'west']) expectOk(await send('POST', '/masters', { id }));
   expectOk(await send('PUT', '/review', { enabled: true }));
@@ -55,14 +55,14 @@ function send(
   });
 }
 
-function expectOk(response: ApiAnswer): Row {
-  assert.ok(response.status < 300, JSON.stringify(plain(response)));
-  return plain(response);
+function expectOk(response: ApiClientResponse): Row {
+  assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
+  return toPlainBody(response);
 }
 
-function assertDenied(response: ApiAnswer, pattern: RegExp): void {
+function assertDenied(response: ApiClientResponse, pattern: RegExp): void {
   assertProblem(response, 403, 'forbidden');
-  assert.match(String(plain(response).detail), pattern);
+  assert.match(String(toPlainBody(response).detail), pattern);
 }
 
 async function sendLines(url: string, records: readonly object[], client = world.admin): Promise<Row> {
@@ -265,14 +265,14 @@ describe('an editor edits a list with secrets', () => {
       const pillar = await addPillar(id, 'users', { outline: ['user1', 'user2', 'user3'].map(buildUser) });
       const [first = {}, second = {}, third = {}] = pillar.outline as Row[];
       const save = async (outline: Row[]): Promise<Row> => {
-        if (mode === 'write') return plain(await edit(pillar, outline));
+        if (mode === 'write') return toPlainBody(await edit(pillar, outline));
         if (mode === 'proposal') {
-          const proposal = plain(
+          const proposal = toPlainBody(
             await send('PUT', `/pillars/${pillar.pid}/outline?propose=true`, { outline }, editor),
           );
           return proposal.code
             ? proposal
-            : plain(await send('POST', `/proposals/${proposal.id}/apply`, undefined, editor, {}));
+            : toPlainBody(await send('POST', `/proposals/${proposal.id}/apply`, undefined, editor, {}));
         }
         await send('DELETE', `/repositories/${id}`);
         const scope = { kind: 'collection', id };
@@ -324,7 +324,7 @@ describe('the dry run of a scope restore', () => {
       const refused = await send('POST', '/scopes/restore', body, world.admin, {
         'if-match': `${preview.etag}`,
       });
-      assert.equal(plain(refused).reason, 'breaks_references');
+      assert.equal(toPlainBody(refused).reason, 'breaks_references');
       assert.equal(expectOk(await previewRestore(body)).etag, preview.etag);
     }
   });
@@ -399,7 +399,7 @@ describe('narrow roles', () => {
     const { id } = expectOk(await send('POST', '/pillars?force=true&propose=true', body, narrow, {}));
     expectOk(await send('DELETE', `/pillars/${target.pid}`, undefined, narrow));
     const applied = await send('POST', `/proposals/${id}/apply`, undefined, narrow, {});
-    assert.equal(plain(applied).reason, 'breaks_references');
+    assert.equal(toPlainBody(applied).reason, 'breaks_references');
   });
 
   test('moving a minion to another master needs permission on its collections', async () => {
@@ -419,7 +419,7 @@ describe('narrow roles', () => {
       send('POST', '/pillars?force=true', { ...inCollection('many'), name, outline: buildRecipes(count) });
     assertProblem(await create('a', 1001), 422, 'unprocessable');
     expectOk(await create('b', 2));
-    assert.match(String(plain(await create('c', 999)).detail), /east\/many-1 would have 1001 recipes/u);
+    assert.match(String(toPlainBody(await create('c', 999)).detail), /east\/many-1 would have 1001 recipes/u);
   });
 
   test('memberships and rules cannot give a minion more than 1,000 recipes either, and an import warns', async () => {
@@ -429,9 +429,9 @@ describe('narrow roles', () => {
     assert.equal((await sendLines('/import', [record])).detail, undefined);
     const joined = { collections: ['many', 'more'] };
     const responses = [
-      plain(await send('PUT', toMinionUrl('many-1'), joined)),
-      plain(await send('PUT', '/collections/more/rule', buildIdRule('many-1'))),
-      plain(await send('PATCH', '/collections/many', { parent_id: 'more' })),
+      toPlainBody(await send('PUT', toMinionUrl('many-1'), joined)),
+      toPlainBody(await send('PUT', '/collections/more/rule', buildIdRule('many-1'))),
+      toPlainBody(await send('PATCH', '/collections/many', { parent_id: 'more' })),
     ];
     for (const { detail } of responses) assert.match(String(detail), /east\/many-1 would have 1003 recipes/u);
 
@@ -594,7 +594,7 @@ describe('records are validated at every entry point', () => {
     expectOk(await send('PUT', `/pillars/${pid}`, { value: buildTechnique('string') }));
     const applied = await send('POST', `/proposals/${id}/apply`, undefined, world.admin, {});
     assertProblem(applied, 422, 'unprocessable');
-    assert.match(String(plain(applied).detail), /directive\/ntp is invalid.*must be string/u);
+    assert.match(String(toPlainBody(applied).detail), /directive\/ntp is invalid.*must be string/u);
   });
 
   test("invalid merge options cannot replace a template's default", async () => {
@@ -623,11 +623,12 @@ describe('the table of entry points matches what the API rejects', () => {
     },
   };
   type Scenario = { id: string; outline: unknown };
-  const join = async ({ id }: Scenario) => plain(await send('PUT', toMinionUrl(id), { collections: [id] }));
+  const join = async ({ id }: Scenario) =>
+    toPlainBody(await send('PUT', toMinionUrl(id), { collections: [id] }));
   const write = async ({ id, outline }: Scenario) =>
-    plain(await send('POST', '/pillars', { ...inCollection(id), name: id, outline }));
+    toPlainBody(await send('POST', '/pillars', { ...inCollection(id), name: id, outline }));
   const setRule = async ({ id }: Scenario, rule: object) =>
-    plain(await send('PUT', `/collections/${id}/rule`, rule));
+    toPlainBody(await send('PUT', `/collections/${id}/rule`, rule));
   const chainSteps =
     (...steps: ((scenario: Scenario) => Promise<Row>)[]) =>
     async (scenario: Scenario) => {
@@ -639,7 +640,7 @@ describe('the table of entry points matches what the API rejects', () => {
       return response;
     };
   /** Each scenario ends with a change through its entry point that gives the invalid pillar to a minion. */
-  const STEPS_BY_ENTRY_POINT: Partial<Record<Door, (scenario: Scenario) => Promise<Row>>> = {
+  const STEPS_BY_ENTRY_POINT: Partial<Record<EntryPoint, (scenario: Scenario) => Promise<Row>>> = {
     pillar: chainSteps(join, write),
     git: chainSteps(join, async ({ id, outline: form }) =>
       (await addRepository(id))('apply', [
@@ -659,12 +660,12 @@ describe('the table of entry points matches what the API rejects', () => {
       write,
       (scenario) => setRule(scenario, { field: 'roles', op: 'eq', value: scenario.id }),
       async ({ id }) =>
-        plain(await send('POST', '/inventories', { master: 'east', minion_id: id, roles: [id] })),
+        toPlainBody(await send('POST', '/inventories', { master: 'east', minion_id: id, roles: [id] })),
     ),
     minion: chainSteps(
       write,
       (scenario) => setRule(scenario, buildIdRule(`${scenario.id}-2`)),
-      async ({ id }) => plain(await send('POST', `${toMinionUrl(id)}/move`, { id: `${id}-2` })),
+      async ({ id }) => toPlainBody(await send('POST', `${toMinionUrl(id)}/move`, { id: `${id}-2` })),
     ),
   };
 
@@ -678,7 +679,10 @@ describe('the table of entry points matches what the API rejects', () => {
         if (check === 'schemas')
           expectOk(await send('PUT', url, { schema: { type: 'integer' } }, world.admin, IF_ABSENT));
         const { detail = 'accepted' } = await runSteps({ id, outline });
-        assert.match(String(detail), refuses(entryPoint as Door, check) ? refusal : /^accepted$/u);
+        assert.match(
+          String(detail),
+          isCheckEnforced(entryPoint as EntryPoint, check) ? refusal : /^accepted$/u,
+        );
       });
     }
   }
@@ -787,7 +791,7 @@ describe('under a protection', () => {
     expectOk(await send('DELETE', `/tokens/${job.id}`, undefined, world.admin, {}));
     const lateResponse = await send('POST', `/proposals/${second}/apply`, undefined, lead, {});
     assertProblem(lateResponse, 409, 'conflict');
-    assert.match(String(plain(lateResponse).detail), /is closed; its author's token was deleted/u);
+    assert.match(String(toPlainBody(lateResponse).detail), /is closed; its author's token was deleted/u);
   });
 
   test('the approver is told that a commit puts a plain value over a secret', async () => {
@@ -816,7 +820,7 @@ describe('under a protection', () => {
       const { notes } = expectOk(await send('GET', `/proposals/${id}/effects`));
       expectOk(await send('POST', `/proposals/${id}/close`, undefined, world.admin, {}));
       const lateResponse = await send('POST', `/proposals/${id}/apply`, undefined, world.admin, {});
-      assert.match(String(plain(lateResponse).detail), /is closed; it was withdrawn by /u);
+      assert.match(String(toPlainBody(lateResponse).detail), /is closed; it was withdrawn by /u);
       return String((notes as string[])[0]);
     };
     assert.match(await fetchNotes('PUT', null), /will cover all minions instead of collection wide\.$/u);
@@ -855,7 +859,7 @@ describe('the audit records of an apply', () => {
   /** Waits for the record that a batch left for one object. */
   const waitForAuditRecord = (name: string) =>
     waitFor(`the audit record of ${name}`, async () =>
-      (await auditRecords(world.bus)).find(
+      (await readAuditRecords(world.bus)).find(
         ({ objectRef, annotations }) => objectRef?.name === name && annotations?.['colonnade/part-of'],
       ),
     );
@@ -886,7 +890,7 @@ describe('the audit records of an apply', () => {
     const place = { tgtType: 'root', tgtId: '', pillarenv: 'base', name: 'new' } as const;
     const change = { kind: 'pillar.move', pid: 'p', expectTick: 1, place, value: 1 } as const;
     const stored = { ...place, pid: 'p', pillarenv: 'dev', name: 'old', value: 1, isSecret: false };
-    assert.deepEqual(auditOf(recordOf({ change, stored }))?.annotations, {
+    assert.deepEqual(toAuditChange(toRecordChange({ change, stored }))?.annotations, {
       'colonnade/from-scope': 'dev',
       'colonnade/from-name': 'old',
       'colonnade/to-scope': 'base',
@@ -906,7 +910,7 @@ describe('the audit records of an apply', () => {
     const refused = await apply(proposal, approver);
     assertDenied(refused, /decrypts a secret/u);
     const record = await waitFor('the audit record of the refusal', async () =>
-      (await auditRecords(world.bus)).find(
+      (await readAuditRecords(world.bus)).find(
         ({ auditID, stage }) => auditID === refused.headers.get('audit-id') && stage === 'ResponseComplete',
       ),
     );

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { route } from '@colonnade/bus';
-import { AUDIT_STREAM, ColonnadeError, type FormerPlace, mergerExplain } from '@colonnade/contracts';
+import { createRoute } from '@colonnade/bus';
+import { AUDIT_STREAM, ColonnadeError, mergerExplain, type PastMemberships } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inProcess } from './in-process.ts';
 import {
   type ApiWorld,
   assertProblem,
-  auditRecords,
-  plain,
+  readAuditRecords,
   readStream,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 const PLAIN = 'plain as day';
@@ -30,14 +30,14 @@ describe("a preview's request to a merger", () => {
     // On a busy machine, a preview may give up on the checks.
     const response = await waitFor('the checks to finish', async () => {
       const attempt = await preview(body);
-      return String(plain(attempt).warnings).includes('did not finish') ? undefined : attempt;
+      return String(toPlainBody(attempt).warnings).includes('did not finish') ? undefined : attempt;
     });
-    assert.equal(response.status, 200, JSON.stringify(plain(response)));
-    return plain(response).warnings;
+    assert.equal(response.status, 200, JSON.stringify(toPlainBody(response)));
+    return toPlainBody(response).warnings;
   };
 
   before(async () => {
-    world = await startWorld({ start: inProcess });
+    world = await startApiWorld({ start: inProcess });
     await sendPlain(world.admin, 'PUT', '/review', { enabled: true });
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     await sendPlain(world.admin, 'POST', '/pillars', {
@@ -47,7 +47,7 @@ describe("a preview's request to a merger", () => {
       is_secret: true,
     });
     const merger = await world.bus.as('pillar-merger');
-    const echoRoute = route(mergerExplain, async (request) => {
+    const echoRoute = createRoute(mergerExplain, async (request) => {
       requests.push(request);
       if (request.past !== undefined) throw new ColonnadeError('too_large', 'the answer is too large');
       const { master, minion_id, pillarenv, changes = [] } = request;
@@ -68,8 +68,8 @@ describe("a preview's request to a merger", () => {
       buildSetChange('no_value', { is_secret: true }),
     ];
     const response = await preview({ changes });
-    assert.equal(response.status, 200, JSON.stringify(plain(response)));
-    const keys = plain(response).keys as { name: string; value: unknown; is_secret: boolean }[];
+    assert.equal(response.status, 200, JSON.stringify(toPlainBody(response)));
+    const keys = toPlainBody(response).keys as { name: string; value: unknown; is_secret: boolean }[];
     assert.deepEqual(
       keys.map(({ name, value, is_secret }) => [name, value, is_secret]),
       [
@@ -81,13 +81,13 @@ describe("a preview's request to a merger", () => {
     );
     const request = JSON.stringify(requests.at(-1));
     assert.ok(!request.includes(PLAIN) && !request.includes('horse'), request);
-    const hidden = plain(await preview({ changes, values: 'omit' })).keys as { value: unknown }[];
+    const hidden = toPlainBody(await preview({ changes, values: 'omit' })).keys as { value: unknown }[];
     assert.deepEqual(
       hidden.map(({ value }) => value),
       [null, null, null, null],
     );
     const findPreviewRecords = async () => {
-      const records = await auditRecords(world.bus);
+      const records = await readAuditRecords(world.bus);
       const matches = records.filter(({ requestURI, stage }) => {
         return requestURI === '/explain/preview' && stage === 'ResponseComplete';
       });
@@ -174,7 +174,7 @@ describe("a preview's request to a merger", () => {
     const response = await preview({ at: 1, values: 'omit' });
     assertProblem(response, 422, 'unprocessable', 'at');
     assert.match(
-      String(plain(response).detail),
+      String(toPlainBody(response).detail),
       /over 4 MiB: ask for some of its environments with pillarenv/u,
     );
     for (const at of [-1, 1.5, 'noon', '2026-01-01', null]) {
@@ -196,7 +196,7 @@ describe("a preview's request to a merger", () => {
       preview({ minion_id: 'shop-1', moved: { collection_id, parent_id }, ...overrides });
     for (const parent of ['db', null]) {
       assert.equal((await move('shop', parent)).status, 200);
-      const { collections, tree } = (requests.at(-1) as { former: FormerPlace }).former;
+      const { collections, tree } = (requests.at(-1) as { former: PastMemberships }).former;
       assert.deepEqual(
         [collections, tree.find(({ id }) => id === 'shop')?.parent_id ?? null],
         [['shop'], parent],
@@ -206,7 +206,7 @@ describe("a preview's request to a merger", () => {
         parent === 'db',
       );
     }
-    assert.equal(plain(await sendPlain(world.admin, 'GET', '/collections/shop')).parent_id, 'web');
+    assert.equal(toPlainBody(await sendPlain(world.admin, 'GET', '/collections/shop')).parent_id, 'web');
     assertProblem(await move('web', 'shop'), 422, 'unprocessable', 'moved.parent_id');
     assertProblem(await move('web', 'none'), 422, 'unprocessable', 'moved.parent_id');
     assertProblem(await move('none', 'db'), 422, 'unprocessable', 'moved.collection_id');
@@ -216,7 +216,7 @@ describe("a preview's request to a merger", () => {
   test('memberships and moves are checked like their writes, and nothing is stored', async () => {
     const create = async (method: 'PUT' | 'POST', url: string, body: object) => {
       const response = await sendPlain(world.admin, method, url, body, { 'if-none-match': '*' });
-      assert.ok(response.status < 300, JSON.stringify(plain(response)));
+      assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
     };
     for (const id of ['free', 'strict', 'held']) await create('POST', '/collections', { id, name: id });
     await create('POST', '/collections', { id: 'listed', name: 'listed.sls (not proved)' });
@@ -242,7 +242,7 @@ describe("a preview's request to a merger", () => {
       await fetchWarningText({ minion_id: 'new-1', with_rules: true }),
       /^new-1 is in none of the/u,
     );
-    const { collections } = plain(await sendPlain(world.admin, 'GET', '/masters/m1/minions/dry-1'));
+    const { collections } = toPlainBody(await sendPlain(world.admin, 'GET', '/masters/m1/minions/dry-1'));
     assert.deepEqual(collections, ['free', 'listed']);
   });
 
@@ -275,7 +275,7 @@ describe("a preview's request to a merger", () => {
   test("a rule's preview names the protection that would hold it", async () => {
     const rule = { field: 'minion_id', op: 'eq', value: 'shop-1' };
     for (const url of ['/collections/held/rule', '/collections/free/rule']) {
-      const { warnings } = plain(await sendPlain(world.admin, 'POST', `${url}/preview`, { rule }));
+      const { warnings } = toPlainBody(await sendPlain(world.admin, 'POST', `${url}/preview`, { rule }));
       assert.deepEqual(warnings, ['the protection prod holds this change, so it needs approval']);
       assert.equal((await sendPlain(world.admin, 'PUT', url, rule, { 'if-match': '*' })).status, 409);
     }

@@ -1,22 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { endProposal, newProposalId, putProposal } from '../src/approvals/proposal.ts';
-import { readProposal } from '../src/estate/stored-proposals.ts';
+import { buildProposalWrite, endProposal, newProposalId } from '../src/approvals/proposal.ts';
+import { parseProposal } from '../src/estate/stored-proposals.ts';
 import { inProcess } from './in-process.ts';
-import { plain, sendPlain, startWorld } from './support.ts';
+import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;
 
 test('HISTORY_KEEP_DAYS removes the proposals that ended before it', async () => {
-  await using world = await startWorld({ start: inProcess, env: { HISTORY_KEEP_DAYS: '30' } });
+  await using world = await startApiWorld({ start: inProcess, env: { HISTORY_KEEP_DAYS: '30' } });
   async function sendOk(method: string, url: string, body?: unknown, headers = {}) {
     const response = await sendPlain(world.admin, method, url, body, {
       'colonnade-reason': 'Testing',
       ...headers,
     });
-    assert.ok(response.status < 300, `${url}: ${JSON.stringify(plain(response))}`);
-    return plain(response);
+    assert.ok(response.status < 300, `${url}: ${JSON.stringify(toPlainBody(response))}`);
+    return toPlainBody(response);
   }
   await sendOk('PUT', '/review', { enabled: true }, { 'if-match': '*' });
   const openProposal = await sendOk('POST', '/pillars?propose=true', {
@@ -26,10 +26,10 @@ test('HISTORY_KEEP_DAYS removes the proposals that ended before it', async () =>
   });
 
   await using store = await openSqliteStore({ path: world.storePath });
-  const model = readProposal((await store.getProposal(String(openProposal.id))) ?? assert.fail());
+  const model = parseProposal((await store.getProposal(String(openProposal.id))) ?? assert.fail());
   async function addClosed(atMs: number): Promise<string> {
     const closed = { ...endProposal(model, 'closed', 'ann'), id: newProposalId(atMs), tick: 0 };
-    const { mutations } = putProposal(
+    const { mutations } = buildProposalWrite(
       { ...closed, ended: { by: 'ann', atMs } },
       { type: 'proposal.closed', by: 'ann' },
     );

@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test';
 import { BULK_MEDIA_TYPES, LIMITS, type ProposalPlan, type ProposalView } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 type Row = Record<string, unknown>;
 
@@ -12,12 +12,12 @@ const IF_MATCH_ANY = { 'if-match': '*' };
 const REASON = { 'colonnade-reason': 'Testing' };
 
 /** Tests what an approval covers and how proposals age, on the store that `getStoreEnv` configures. */
-export function testProposals(getStoreEnv: () => Promise<Record<string, string>>): void {
+export function defineProposalTests(getStoreEnv: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;
   let [editor, lead] = [] as unknown as [ApiClient, ApiClient];
 
   before(async () => {
-    world = await startWorld({ env: await getStoreEnv(), kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
+    world = await startApiWorld({ env: await getStoreEnv(), kmsEnv: { KMS_KEY_PREPUBLISH_S: '1' } });
     [editor, lead] = [await world.as(['editor'], 'editor'), await world.as(['viewer'], 'lead')];
     await sendOk('POST /masters', { id: 'east' }, {}, world.admin);
     await sendOk('PUT /review', { enabled: true }, IF_MATCH_ANY, world.admin);
@@ -30,8 +30,8 @@ export function testProposals(getStoreEnv: () => Promise<Record<string, string>>
   }
   async function sendOk(...request: Parameters<typeof send>): Promise<Row> {
     const response = await send(...request);
-    assert.ok(response.status < 300, `${request[0]}: ${JSON.stringify(plain(response))}`);
-    return plain(response);
+    assert.ok(response.status < 300, `${request[0]}: ${JSON.stringify(toPlainBody(response))}`);
+    return toPlainBody(response);
   }
   async function sendLines(
     url: string,
@@ -73,12 +73,12 @@ export function testProposals(getStoreEnv: () => Promise<Record<string, string>>
     send(`POST /proposals/${proposal.id}/approve`, { digest: (await fetchPlan(proposal)).digest }, {}, lead);
   async function approve(proposal: Row): Promise<Row> {
     const response = await sendApproval(proposal);
-    assert.equal(response.status, 200, JSON.stringify(plain(response)));
+    assert.equal(response.status, 200, JSON.stringify(toPlainBody(response)));
     return proposal;
   }
   const apply = ({ id }: Row) => sendOk(`POST /proposals/${id}/apply`);
   async function assertApprovalLapsed({ id }: Row): Promise<void> {
-    const { detail } = plain(await send(`POST /proposals/${id}/apply`));
+    const { detail } = toPlainBody(await send(`POST /proposals/${id}/apply`));
     assert.match(String(detail), /has 0\. Approvals of an earlier plan no longer count \(lead\)\. Its/u);
   }
   const reveal = async ({ pid }: Row, field: string) =>
@@ -325,7 +325,7 @@ export function testProposals(getStoreEnv: () => Promise<Record<string, string>>
     await assertApprovalLapsed(proposal);
 
     await replace(filler, buildNumberedFields(10_001, 1));
-    assert.match(String(plain(await sendApproval(proposal)).detail), /more than 10000 paths/u);
+    assert.match(String(toPlainBody(await sendApproval(proposal)).detail), /more than 10000 paths/u);
   });
 
   test('proposals on different fields of a pillar all apply, including secret fields', async () => {
@@ -384,7 +384,7 @@ export function testProposals(getStoreEnv: () => Promise<Record<string, string>>
       assert.deepEqual([view?.state, view?.waiting, view?.outdated], ['open', false, outdated]);
     const { changes, may } = await fetchPlan(second);
     assert.deepEqual([changes[0]?.before, changes[0]?.after, may.approve], [1, 3, false]);
-    const refused = plain(await send(`POST /proposals/${second.id}/apply`));
+    const refused = toPlainBody(await send(`POST /proposals/${second.id}/apply`));
     assert.deepEqual([refused.status, refused.reason], [412, 'outdated']);
     assert.ok(String(refused.detail).includes(why));
 

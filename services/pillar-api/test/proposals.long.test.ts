@@ -1,4 +1,4 @@
 import { describe } from 'node:test';
-import { testProposals } from './proposals-suite.ts';
+import { defineProposalTests } from './proposals-suite.ts';
 
-describe('approvals and the life cycle of proposals, on SQLite', () => testProposals(async () => ({})));
+describe('approvals and the life cycle of proposals, on SQLite', () => defineProposalTests(async () => ({})));

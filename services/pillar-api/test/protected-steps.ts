@@ -1,56 +1,58 @@
 // Runs the random changes of change-steps.ts against a protected minion.
 import assert from 'node:assert/strict';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
-import { createSecretWatch, findTouched } from './change-model.ts';
+import { createSecretLeakCheck, findTouchedMinions } from './change-model.ts';
 import {
-  anyStep,
+  arbitraryStep,
+  buildStep,
+  CHANGE_KINDS,
+  type ChangeStep,
+  type ChangeTestContext,
   createClients,
-  KINDS,
-  openScene,
-  RIGHTS,
-  type Stage,
-  type Step,
-  step,
+  createScenario,
+  RIGHTS_BY_ROLE,
 } from './change-steps.ts';
-import { plain, sendPlain } from './support.ts';
+import { sendPlain, toPlainBody } from './support.ts';
 
 const MODES = ['route', 'force', 'import', 'proposal', 'approval', 'emergency'] as const;
 
 const arbitraryProtectedStep = fc
-  .tuple(anyStep, fc.constantFrom(...MODES))
-  .map(([step, mode]): Step => ({ ...step, way: mode }));
+  .tuple(arbitraryStep, fc.constantFrom(...MODES))
+  .map(([step, mode]): ChangeStep => ({ ...step, way: mode }));
 
 /** Steps that every run includes: each kind of change without approval, each way to write, and a trusted deletion. */
 const EXAMPLE_STEPS = [
-  ...KINDS.map((kind) => step('admin', kind, 'app_motd', 1)),
-  ...MODES.map((mode, index): Step => ({ ...step('admin', 'write', 'app_motd', index), way: mode })),
-  { ...step('editor', 'write', 'app_motd', 0), way: 'emergency' } as const,
-  step('ofMinions', 'renameMinion', 'main', 1),
-  step('editor', 'deleteMinion', 'main', 1),
-  step('ofMinions', 'deleteMinion', 'main', 1),
+  ...CHANGE_KINDS.map((kind) => buildStep('admin', kind, 'app_motd', 1)),
+  ...MODES.map(
+    (mode, index): ChangeStep => ({ ...buildStep('admin', 'write', 'app_motd', index), way: mode }),
+  ),
+  { ...buildStep('editor', 'write', 'app_motd', 0), way: 'emergency' } as const,
+  buildStep('ofMinions', 'renameMinion', 'main', 1),
+  buildStep('editor', 'deleteMinion', 'main', 1),
+  buildStep('ofMinions', 'deleteMinion', 'main', 1),
 ];
 
-export async function checkProtectedChanges(context: Stage): Promise<void> {
+export async function checkProtectedChanges(context: ChangeTestContext): Promise<void> {
   const { world } = context;
   const clients = await createClients(world);
   const guard = { approver: await world.as(['viewer'], 'lead'), trusted: ['remover:deletions'] };
   const readLatest = async () => {
-    const { items } = plain(await sendPlain(world.admin, 'GET', '/proposals?limit=1'));
+    const { items } = toPlainBody(await sendPlain(world.admin, 'GET', '/proposals?limit=1'));
     return (items as { id: string; state: string; approvals: unknown[] }[])[0];
   };
   const passed = new Set<string>();
-  const run = async (steps: Step[]) => {
-    const scenario = await openScene(context, guard);
-    const assertNoLeaks = createSecretWatch();
+  const run = async (steps: ChangeStep[]) => {
+    const scenario = await createScenario(context, guard);
+    const assertNoLeaks = createSecretLeakCheck();
     let before = await scenario.read();
     for (const step of steps) {
       const previousProposal = await readLatest();
       const { isAccepted } = await scenario.take(step, clients[step.role]);
       const after = await scenario.read();
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
-      assertNoLeaks(before, after, RIGHTS[step.role]);
-      const { removed, changed } = findTouched(before, after, scenario.guarded);
+      assertNoLeaks(before, after, RIGHTS_BY_ROLE[step.role]);
+      const { removed, changed } = findTouchedMinions(before, after, scenario.guarded);
       before = after;
       if (changed.length + removed.length === 0) continue;
       if (changed.length === 0 && step.role === 'ofMinions') {
@@ -70,7 +72,7 @@ export async function checkProtectedChanges(context: Stage): Promise<void> {
   };
   await fc.assert(fc.asyncProperty(fc.array(arbitraryProtectedStep, { minLength: 12, maxLength: 12 }), run), {
     examples: [[EXAMPLE_STEPS]],
-    numRuns: 1 + generatedCases(20, 3),
+    numRuns: 1 + getCaseCount(20, 3),
     endOnFailure: true,
   });
   assert.deepEqual(passed, new Set(['approval', 'emergency', 'trust']));

@@ -1,25 +1,32 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
-import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support/mongo.ts';
-import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiClient, type ApiClientResponse, createApiClient } from '@colonnade/embedded';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  requireEtag,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
-const ROUNDS = generatedCases(1000);
+const ROUNDS = getCaseCount(1000);
 
 const skip = await skipWithoutMongo();
 const IF_MATCH_ANY = { 'if-match': '*' };
 const IF_ABSENT = { 'if-none-match': '*' };
 
-function expectOk(response: ApiAnswer) {
-  assert.ok(response.status < 300, JSON.stringify(plain(response)));
-  return plain(response);
+function expectOk(response: ApiClientResponse) {
+  assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
+  return toPlainBody(response);
 }
 
-async function assertOneWins(reason: string, ...rivals: Promise<ApiAnswer>[]): Promise<void> {
+async function assertOneWins(reason: string, ...rivals: Promise<ApiClientResponse>[]): Promise<void> {
   const outcomes = (await Promise.all(rivals)).map((response) =>
-    response.status < 300 ? 'written' : plain(response).reason,
+    response.status < 300 ? 'written' : toPlainBody(response).reason,
   );
   assert.deepEqual(outcomes.toSorted(), [reason, 'written']);
 }
@@ -59,7 +66,7 @@ describe('concurrent requests', () => {
   let otherApiUrl: string;
 
   before(async () => {
-    world = await startWorld();
+    world = await startApiWorld();
     const second = await world.startApi();
     otherApiUrl = second.url;
     const annToken = (await world.tokenOf(['editor'], 'ann')).token;
@@ -72,12 +79,13 @@ describe('concurrent requests', () => {
   const create = (client: ApiClient, name: string, headers?: Record<string, string>, value: unknown = 1) =>
     sendPlain(client, 'POST', '/pillars', { tgt_type: 'root', name, value }, headers);
   const countByName = async (name: string) =>
-    (plain(await sendPlain(ann, 'POST', '/pillars/list', { name })) as { items: unknown[] }).items.length;
+    (toPlainBody(await sendPlain(ann, 'POST', '/pillars/list', { name })) as { items: unknown[] }).items
+      .length;
 
   test(`two editors race from the same state ${ROUNDS} times, and each time one wins and the other gets an error`, async () => {
     const created = await create(ann, 'contended');
-    const url = `/pillars/${plain(created).pid}`;
-    let etag = etagOfAnswer(created);
+    const url = `/pillars/${toPlainBody(created).pid}`;
+    let etag = requireEtag(created);
     for (let round = 0; round < ROUNDS; round += 1) {
       const put = (client: ApiClient, author: string) =>
         sendPlain(client, 'PUT', url, { value: `${author} ${round}` }, { 'if-match': etag });
@@ -85,14 +93,14 @@ describe('concurrent requests', () => {
       assert.deepEqual(responses.map((a) => a.status).sort(), [200, 412], `round ${round}`);
       const winner = responses.find((response) => response.status === 200);
       assert.ok(winner);
-      etag = etagOfAnswer(winner);
+      etag = requireEtag(winner);
       const current = await ann.send('GET', url);
-      assert.deepEqual([plain(current).value, etagOfAnswer(current)], [plain(winner).value, etag]);
+      assert.deepEqual([toPlainBody(current).value, requireEtag(current)], [toPlainBody(winner).value, etag]);
     }
     let versions = 0;
     for (let cursor: unknown = ''; cursor !== null; ) {
       const cursorQuery = cursor === '' ? '' : `&cursor=${encodeURIComponent(String(cursor))}`;
-      const page = plain(await ann.send('GET', `${url}/versions?limit=500${cursorQuery}`));
+      const page = toPlainBody(await ann.send('GET', `${url}/versions?limit=500${cursorQuery}`));
       versions += (page.items as unknown[]).length;
       cursor = page.next_cursor;
     }
@@ -118,7 +126,7 @@ describe('concurrent requests', () => {
       const winner = statuses[0] === 204 ? first : second;
       const nextToken = await sendPlain(winner, 'POST', '/tokens', { sub: 'next', roles: ['admin'] });
       assert.equal(nextToken.status, 201);
-      for (const id of [plain(nextToken).id, statuses[0] === 204 ? firstToken.id : secondToken.id])
+      for (const id of [toPlainBody(nextToken).id, statuses[0] === 204 ? firstToken.id : secondToken.id])
         assert.equal((await world.admin.send('DELETE', `/tokens/${id}`)).status, 204);
     }
   });
@@ -126,8 +134,8 @@ describe('concurrent requests', () => {
   test('when a deletion races with an update, exactly one succeeds', async () => {
     for (let round = 0; round < 20; round += 1) {
       const created = await create(ann, `doomed-${round}`);
-      const url = `/pillars/${plain(created).pid}`;
-      const headers = { 'if-match': etagOfAnswer(created) };
+      const url = `/pillars/${toPlainBody(created).pid}`;
+      const headers = { 'if-match': requireEtag(created) };
       const [put, deleted] = await Promise.all([
         sendPlain(ann, 'PUT', url, { value: 2 }, headers),
         bob.send('DELETE', url, undefined, headers),
@@ -151,14 +159,14 @@ describe('concurrent requests', () => {
     const headers = { 'idempotency-key': 'key-1' };
     const first = await create(ann, 'idem', headers);
     assert.deepEqual([first.status, first.headers.get('idempotent-replayed')], [201, null]);
-    const url = `/pillars/${plain(first).pid}`;
-    const put = await sendPlain(ann, 'PUT', url, { value: 2 }, { 'if-match': etagOfAnswer(first) });
-    await ann.call('DELETE', url, undefined, { 'if-match': etagOfAnswer(put) });
+    const url = `/pillars/${toPlainBody(first).pid}`;
+    const put = await sendPlain(ann, 'PUT', url, { value: 2 }, { 'if-match': requireEtag(first) });
+    await ann.call('DELETE', url, undefined, { 'if-match': requireEtag(put) });
     for (const client of [ann, annElsewhere]) {
       const retry = await create(client, 'idem', headers);
       assert.deepEqual([retry.status, retry.headers.get('idempotent-replayed')], [201, 'true']);
-      assert.deepEqual(plain(retry), plain(first));
-      assert.equal(etagOfAnswer(retry), etagOfAnswer(first));
+      assert.deepEqual(toPlainBody(retry), toPlainBody(first));
+      assert.equal(requireEtag(retry), requireEtag(first));
       assert.equal(retry.headers.get('location'), first.headers.get('location'));
     }
     assert.equal(await countByName('idem'), 0);
@@ -188,7 +196,7 @@ describe('concurrent requests', () => {
     );
     const created = responses.filter((candidate) => candidate.status === 201);
     assert.ok(created.length >= 1);
-    assert.equal(new Set(created.map((a) => plain(a).pid)).size, 1);
+    assert.equal(new Set(created.map((a) => toPlainBody(a).pid)).size, 1);
     for (const response of responses.filter((candidate) => candidate.status !== 201))
       assertProblem(response, 409, 'in_flight');
     assert.equal(await countByName('retried'), 1);
@@ -226,8 +234,8 @@ describe('concurrent requests', () => {
 
 test(`${ONE_WINS} on MongoDB`, { skip }, async () => {
   await using mongo = await mongoForTests();
-  await using world = await startWorld({
-    env: { STORE_PATH: '', ...storeEnv(mongo, mongo.freshDatabase()) },
+  await using world = await startApiWorld({
+    env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()) },
   });
   await raceForTargets(world, (await world.startApi()).url);
 });

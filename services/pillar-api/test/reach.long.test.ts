@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { ApiClient } from '@colonnade/embedded';
-import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  assertProblem,
+  readAuditRecords,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 /** The minions of master `m1`, with their collections. `m2` has a minion with the same ID as one of them. */
 const MINIONS: Readonly<Record<string, readonly string[]>> = {
@@ -19,8 +26,8 @@ describe('the minions a pillar reaches', () => {
 
   const send = async (method: string, url: string, body: unknown, headers?: Record<string, string>) => {
     const response = await sendPlain(world.admin, method, url, body, headers);
-    assert.ok(response.status < 300, JSON.stringify(plain(response)));
-    return plain(response);
+    assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
+    return toPlainBody(response);
   };
   const createPillar = async (body: Record<string, unknown>) =>
     String((await send('POST', '/pillars', { name: 'n', value: 1, ...body })).pid);
@@ -37,7 +44,9 @@ describe('the minions a pillar reaches', () => {
     let cursor: unknown;
     do {
       const cursorQuery = typeof cursor === 'string' ? `&cursor=${cursor}` : '';
-      const page = plain(await client.call('GET', `/pillars/${pid}/reach?limit=${limit}${cursorQuery}`));
+      const page = toPlainBody(
+        await client.call('GET', `/pillars/${pid}/reach?limit=${limit}${cursorQuery}`),
+      );
       const items = page.items as { master: string; minion_id: string; collection: string | null }[];
       assert.ok(items.length <= limit);
       for (const { master, minion_id, collection } of items) {
@@ -49,7 +58,7 @@ describe('the minions a pillar reaches', () => {
   };
 
   before(async () => {
-    world = await startWorld();
+    world = await startApiWorld();
     await send('POST', '/masters', { id: 'm1' });
     await send('POST', '/masters', { id: 'm2' });
     await send('POST', '/collections', { id: 'eu', name: 'Europe' });
@@ -64,7 +73,7 @@ describe('the minions a pillar reaches', () => {
 
   test('a partial ID finds minions on all masters, if the caller may see them', async () => {
     const findMinions = async (query: string, client = world.admin) => {
-      const { items } = plain(await client.call('GET', `/minions?${query}`));
+      const { items } = toPlainBody(await client.call('GET', `/minions?${query}`));
       return (items as { master: string; id: string }[]).map(({ master, id }) => `${master}/${id}`);
     };
     assert.deepEqual(await findMinions('search=EB-1'), ['m1/web-1', 'm2/web-1']);
@@ -135,7 +144,7 @@ describe('the minions a pillar reaches', () => {
     const outline = { host: { '!ref': 'db:host' } };
     await send('POST', '/pillars', { tgt_type: 'collection', collection_id: 'us', name: 'app', outline });
     const fetchReferences = async (client: ApiClient) =>
-      (plain(await client.call('GET', '/references?name=db')).items as { references: unknown }[]).map(
+      (toPlainBody(await client.call('GET', '/references?name=db')).items as { references: unknown }[]).map(
         ({ references }) => references,
       );
     assert.deepEqual(await fetchReferences(world.admin), [[{ field: 'host', tag: '!ref', to: 'db:host' }]]);
@@ -179,11 +188,13 @@ describe('the minions a pillar reaches', () => {
     const headers = { 'if-match': String(db.etag) };
     const refused = await world.admin.send('DELETE', `/pillars/${db.pid}`, undefined, headers);
     assertProblem(refused, 409, 'conflict');
-    assert.match(String(plain(refused).detail), /app:host for m2\/web-1: .*--force/u);
-    assert.equal(plain(refused).reason, 'breaks_references');
+    assert.match(String(toPlainBody(refused).detail), /app:host for m2\/web-1: .*--force/u);
+    assert.equal(toPlainBody(refused).reason, 'breaks_references');
     assert.equal(await findReferenceProblem(), undefined);
     await world.admin.call('DELETE', `/pillars/${db.pid}?force=true`, undefined, headers);
-    assert.ok((await auditRecords(world.bus)).some(({ annotations }) => annotations?.['colonnade/forced']));
+    assert.ok(
+      (await readAuditRecords(world.bus)).some(({ annotations }) => annotations?.['colonnade/forced']),
+    );
     assert.match((await findReferenceProblem())?.detail ?? '', /app:host for m2\/web-1/u);
     await put('m2', 'web-3', ['us']);
     assert.equal((await findReferenceProblem())?.title, 'References are broken for 2 minions');

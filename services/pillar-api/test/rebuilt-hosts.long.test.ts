@@ -8,22 +8,32 @@ import {
   kmsFields,
   startCall,
 } from '@colonnade/contracts';
-import { ANY, apply, approve, ask, assertRefused, NEW, ok, type Row, type User } from './reviewers.ts';
-import { type ApiWorld, startWorld } from './support.ts';
+import {
+  type ApiUser,
+  apply,
+  approve,
+  assertRefused,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from './reviewers.ts';
+import { type ApiWorld, startApiWorld } from './support.ts';
 
 let world: ApiWorld;
-let admin: User;
-let lead: User;
+let admin: ApiUser;
+let lead: ApiUser;
 let masterToken: string;
 before(async () => {
-  world = await startWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
+  world = await startApiWorld({ env: { REQUEST_BUDGET_MS: '30000' } });
   const createUser = async (role: string, sub: string) => ({
     ...(await world.tokenOf([role], sub)),
     url: world.api.url,
   });
   [admin, lead] = [await createUser('admin', 'ann'), await createUser('viewer', 'lead')];
-  masterToken = Object((await ok(admin, 'POST /masters', { id: 'edge' })).token).token;
-  await ok(admin, 'PUT /review', { enabled: true });
+  masterToken = Object((await sendOk(admin, 'POST /masters', { id: 'edge' })).token).token;
+  await sendOk(admin, 'PUT /review', { enabled: true });
 });
 after(() => world[Symbol.asyncDispose]());
 
@@ -32,17 +42,17 @@ const RENEWED = /^login:pw gets a new value, because its minion was deleted/u;
 
 const toMinionUrl = (id: string) => `/masters/edge/minions/${id}`;
 const addHost = (id: string, collections: string[] = []) =>
-  ok(admin, `PUT ${toMinionUrl(id)}`, { collections }, NEW);
-const remove = (path: string) => ok(admin, `DELETE ${path}`, undefined, ANY);
-const reveal = async ({ pid }: Row) => Object((await ok(admin, `POST /pillars/${pid}/reveal`)).value);
-const restore = ({ pid, clock }: Row, headers: object, query = '') =>
-  ok(admin, `POST /pillars/${pid}/restore${query}`, { tick: clock }, headers);
+  sendOk(admin, `PUT ${toMinionUrl(id)}`, { collections }, IF_ABSENT);
+const remove = (path: string) => sendOk(admin, `DELETE ${path}`, undefined, IF_MATCH_ANY);
+const reveal = async ({ pid }: JsonRow) => Object((await sendOk(admin, `POST /pillars/${pid}/reveal`)).value);
+const restore = ({ pid, clock }: JsonRow, headers: object, query = '') =>
+  sendOk(admin, `POST /pillars/${pid}/restore${query}`, { tick: clock }, headers);
 
 async function addLogin(id: string, name = 'login') {
   await addHost(id);
   const outline = { pw: PASSWORD, key: { '!secret': 'from the vendor' } };
   const target = { tgt_type: 'minion', master: 'edge', minion_id: id };
-  const pillar = await ok(admin, 'POST /pillars', { ...target, name, outline });
+  const pillar = await sendOk(admin, 'POST /pillars', { ...target, name, outline });
   return { pillar, stolen: await reveal(pillar) };
 }
 
@@ -51,7 +61,7 @@ async function rebuild(id: string): Promise<void> {
   await addHost(id);
 }
 
-async function assertRenewed(pillar: Row, stolen: Row): Promise<void> {
+async function assertRenewed(pillar: JsonRow, stolen: JsonRow): Promise<void> {
   const { pw, key } = await reveal(pillar);
   assert.deepEqual([typeof pw, key], ['string', stolen.key]);
   assert.notEqual(pw, stolen.pw);
@@ -61,18 +71,18 @@ describe('a generated value does not come back after its minion was deleted', ()
   test('through a restore of its pillar, which still works until then', async () => {
     const { pillar, stolen } = await addLogin('one');
     await remove(`/pillars/${pillar.pid}`);
-    assert.equal((await restore(pillar, NEW)).warnings, undefined);
+    assert.equal((await restore(pillar, IF_ABSENT)).warnings, undefined);
     assert.deepEqual(await reveal(pillar), stolen);
 
     await remove(`/pillars/${pillar.pid}`);
     await rebuild('one');
-    const renewed = await restore(pillar, NEW);
+    const renewed = await restore(pillar, IF_ABSENT);
     assert.match(String(renewed.warnings), RENEWED);
     await assertRenewed(pillar, stolen);
     const second = await reveal(pillar);
-    assert.match(String((await restore(pillar, ANY)).warnings), RENEWED);
+    assert.match(String((await restore(pillar, IF_MATCH_ANY)).warnings), RENEWED);
     await assertRenewed(pillar, stolen);
-    await restore(renewed, ANY);
+    await restore(renewed, IF_MATCH_ANY);
     assert.deepEqual(await reveal(pillar), second);
   });
 
@@ -81,10 +91,10 @@ describe('a generated value does not come back after its minion was deleted', ()
     await remove(`/pillars/${pillar.pid}`);
     await rebuild('two');
     const body = { pillarenv: pillar.pillarenv, at: pillar.clock };
-    const preview = await ok(admin, 'POST /scopes/restore', { ...body, dry_run: true });
+    const preview = await sendOk(admin, 'POST /scopes/restore', { ...body, dry_run: true });
     assert.match(String(preview.warnings), RENEWED);
     assert.equal(preview.refusal, undefined);
-    const restored = await ok(admin, 'POST /scopes/restore', body, { 'if-match': preview.etag });
+    const restored = await sendOk(admin, 'POST /scopes/restore', body, { 'if-match': preview.etag });
     assert.deepEqual(restored.warnings, preview.warnings);
     await assertRenewed(pillar, stolen);
   });
@@ -98,10 +108,10 @@ describe('a generated value does not come back after its minion was deleted', ()
     const requests = observer.subscribe(kmsFields.subject);
     await observer.flush();
     const body = { pillarenv: pillar.pillarenv, at: pillar.clock };
-    const preview = await ok(admin, 'POST /scopes/restore', { ...body, dry_run: true });
+    const preview = await sendOk(admin, 'POST /scopes/restore', { ...body, dry_run: true });
     for (const response of [
-      await ask(editor, 'POST /scopes/restore', body, { 'if-match': preview.etag }),
-      await ask(editor, `POST /pillars/${pillar.pid}/restore`, { tick: pillar.clock }, NEW),
+      await sendAs(editor, 'POST /scopes/restore', body, { 'if-match': preview.etag }),
+      await sendAs(editor, `POST /pillars/${pillar.pid}/restore`, { tick: pillar.clock }, IF_ABSENT),
     ])
       assertRefused(response, 403, /pillar:salt-control/u);
     await observer.flush();
@@ -111,15 +121,15 @@ describe('a generated value does not come back after its minion was deleted', ()
   test('through a proposal from before the deletion', async () => {
     const { pillar, stolen } = await addLogin('three');
     await remove(`/pillars/${pillar.pid}`);
-    const earlyProposal = await restore(pillar, NEW, '?propose=true');
+    const earlyProposal = await restore(pillar, IF_ABSENT, '?propose=true');
     await rebuild('three');
     assertRefused(
       await apply(admin, earlyProposal.id),
       412,
       /login:pw was generated before .*three was deleted/u,
     );
-    const lateProposal = await restore(pillar, NEW, '?propose=true');
-    await ok(admin, `POST /proposals/${lateProposal.id}/apply`);
+    const lateProposal = await restore(pillar, IF_ABSENT, '?propose=true');
+    await sendOk(admin, `POST /proposals/${lateProposal.id}/apply`);
     await assertRenewed(pillar, stolen);
   });
 
@@ -128,29 +138,31 @@ describe('a generated value does not come back after its minion was deleted', ()
     const spare = await addLogin('spare');
     await remove(`/pillars/${old.pillar.pid}`);
     await remove(toMinionUrl('four'));
-    await ok(admin, `POST ${toMinionUrl('spare')}/move`, { id: 'four' }, ANY);
-    await ok(admin, `POST /pillars/${spare.pillar.pid}/rotate`, { field: 'pw' });
-    assert.equal((await restore(spare.pillar, ANY)).warnings, undefined);
+    await sendOk(admin, `POST ${toMinionUrl('spare')}/move`, { id: 'four' }, IF_MATCH_ANY);
+    await sendOk(admin, `POST /pillars/${spare.pillar.pid}/rotate`, { field: 'pw' });
+    assert.equal((await restore(spare.pillar, IF_MATCH_ANY)).warnings, undefined);
     assert.deepEqual(await reveal(spare.pillar), spare.stolen);
     await remove(`/pillars/${spare.pillar.pid}`);
-    await restore(old.pillar, NEW);
+    await restore(old.pillar, IF_ABSENT);
     await assertRenewed(old.pillar, old.stolen);
   });
 
   test("through an import of an earlier export, nor from a collection's recipe", async () => {
     const { pillar, stolen } = await addLogin('five');
-    await ok(admin, 'POST /collections', { id: 'keys', name: 'keys' });
-    await ok(admin, `PUT ${toMinionUrl('five')}`, { collections: ['keys'] }, ANY);
+    await sendOk(admin, 'POST /collections', { id: 'keys', name: 'keys' });
+    await sendOk(admin, `PUT ${toMinionUrl('five')}`, { collections: ['keys'] }, IF_MATCH_ANY);
     const outline = { '!generate': { type: 'password', per: 'minion' } };
     const target = { tgt_type: 'collection', collection_id: 'keys' };
-    const recipe = await ok(admin, 'POST /pillars', { ...target, name: 'host_key', outline });
+    const recipe = await sendOk(admin, 'POST /pillars', { ...target, name: 'host_key', outline });
     const name = `generated/${Object(recipe.outline)['!generate'].state.id}`;
     const merger = await world.bus.as('pillar-merger');
     const findMinionPillar = async (pillarName: string) => {
       const request = { token: masterToken, master: 'edge', minion_id: 'five', names: [name] };
       await merger.request(estateGenerate, request, startCall(30_000));
-      const { items } = await ok(admin, 'POST /pillars/list', { master: 'edge', minion_id: 'five' });
-      return (items as Row[]).find((item) => item.name === pillarName) ?? assert.fail(JSON.stringify(items));
+      const { items } = await sendOk(admin, 'POST /pillars/list', { master: 'edge', minion_id: 'five' });
+      return (
+        (items as JsonRow[]).find((item) => item.name === pillarName) ?? assert.fail(JSON.stringify(items))
+      );
     };
     const stolenKey = String(await reveal(await findMinionPillar(name)));
     const exported = await (await world.admin.stream('GET', '/export?format=json', {})).text();
@@ -165,7 +177,7 @@ describe('a generated value does not come back after its minion was deleted', ()
     const body = new Blob([records.join('\n')]).stream();
     const headers = { 'content-type': BULK_MEDIA_TYPES.json };
     const response = await world.admin.stream('POST', '/import?replace_secrets=true', { body, headers });
-    const { warnings } = (await response.json()) as { warnings: Row[] };
+    const { warnings } = (await response.json()) as { warnings: JsonRow[] };
     assert.equal(warnings.filter(({ detail }) => /its minion was deleted/u.test(`${detail}`)).length, 2);
     assert.ok(warnings.some(({ detail }) => `${detail}`.startsWith(`${name} is not imported`)));
     await assertRenewed(await findMinionPillar('login'), stolen);
@@ -175,22 +187,22 @@ describe('a generated value does not come back after its minion was deleted', ()
 
 describe('a host that boots before its proposal is applied', () => {
   before(async () => {
-    await ok(admin, 'POST /collections', { id: 'shop', name: 'shop' });
-    await ok(admin, 'POST /pillars', {
+    await sendOk(admin, 'POST /collections', { id: 'shop', name: 'shop' });
+    await sendOk(admin, 'POST /pillars', {
       tgt_type: 'collection',
       collection_id: 'shop',
       name: 'port',
       value: 1,
     });
-    await ok(admin, 'PUT /protections/shop', { collection: 'shop', approvers: ['lead'] }, NEW);
+    await sendOk(admin, 'PUT /protections/shop', { collection: 'shop', approvers: ['lead'] }, IF_ABSENT);
   });
 
   async function approveAndBoot(minion_id: string): Promise<unknown> {
-    const { id } = await ok(
+    const { id } = await sendOk(
       admin,
       `PUT ${toMinionUrl(minion_id)}?propose=true`,
       { collections: ['shop'] },
-      NEW,
+      IF_ABSENT,
     );
     assert.equal((await approve(lead, id)).status, 200);
     const request = { token: masterToken, master: 'edge', minion_id };
@@ -200,17 +212,17 @@ describe('a host that boots before its proposal is applied', () => {
 
   test('keeps the proposal and its approval', async () => {
     const id = await approveAndBoot('shop-1');
-    assert.equal((await ok(lead, `GET /proposals/${id}`)).outdated, undefined);
-    assert.equal((await ok(lead, `POST /proposals/${id}/apply`)).state, 'applied');
-    assert.deepEqual((await ask(admin, `GET ${toMinionUrl('shop-1')}`)).collections, ['shop']);
+    assert.equal((await sendOk(lead, `GET /proposals/${id}`)).outdated, undefined);
+    assert.equal((await sendOk(lead, `POST /proposals/${id}/apply`)).state, 'applied');
+    assert.deepEqual((await sendAs(admin, `GET ${toMinionUrl('shop-1')}`)).collections, ['shop']);
   });
 
   test('outdates it if someone has given the host a pillar or a collection', async () => {
     const [first, second] = [await approveAndBoot('shop-2'), await approveAndBoot('shop-3')];
     const target = { tgt_type: 'minion', master: 'edge', minion_id: 'shop-2' };
-    await ok(admin, 'POST /pillars', { ...target, name: 'sudoers', value: 'ALL' });
-    await ok(admin, 'POST /collections', { id: 'tools', name: 'tools' });
-    await ok(admin, `PUT ${toMinionUrl('shop-3')}`, { collections: ['tools'] }, ANY);
+    await sendOk(admin, 'POST /pillars', { ...target, name: 'sudoers', value: 'ALL' });
+    await sendOk(admin, 'POST /collections', { id: 'tools', name: 'tools' });
+    await sendOk(admin, `PUT ${toMinionUrl('shop-3')}`, { collections: ['tools'] }, IF_MATCH_ANY);
     for (const id of [first, second]) assertRefused(await apply(lead, id), 412, /the minion .* was created/u);
   });
 });

@@ -5,7 +5,14 @@ import { ColonnadeError, decode, estateRegisterMinion, startCall, zCloudEvent } 
 import { toPlain } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, auditRecords, plain, readStream, sendPlain, startWorld } from './support.ts';
+import {
+  type ApiWorld,
+  readAuditRecords,
+  readStream,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 describe('a merger registers a new minion', () => {
   let world: ApiWorld;
@@ -13,13 +20,15 @@ describe('a merger registers a new minion', () => {
   const tokens = new Map<string, { token: string; jti: string }>();
 
   before(async () => {
-    world = await startWorld({ start: inProcess });
+    world = await startApiWorld({ start: inProcess });
     merger = await world.bus.as('pillar-merger');
     for (const [id, on_unknown_minion] of [
       ['open', 'register'],
       ['closed', 'refuse'],
     ]) {
-      const created = plain(await sendPlain(world.admin, 'POST', '/masters', { id, on_unknown_minion }));
+      const created = toPlainBody(
+        await sendPlain(world.admin, 'POST', '/masters', { id, on_unknown_minion }),
+      );
       tokens.set(String(id), created.token as { token: string; jti: string });
     }
   });
@@ -43,7 +52,7 @@ describe('a merger registers a new minion', () => {
   test('only once, despite repeated and concurrent requests', async () => {
     await Promise.all(Array.from({ length: 10 }, () => register('open', 'new-1')));
     await register('open', 'new-1');
-    const fetched = plain(await world.admin.send('GET', '/masters/open/minions/new-1'));
+    const fetched = toPlainBody(await world.admin.send('GET', '/masters/open/minions/new-1'));
     assert.deepEqual([fetched.collections, fetched.registered_by], [[], 'pillar-merger']);
     const readMinionEvents = async () =>
       (await readStream(world.bus, 'EVENTS')).filter((message) =>
@@ -61,7 +70,7 @@ describe('a merger registers a new minion', () => {
 
   test('with a warning until it gets the memberships that an export could not derive', async () => {
     const put = async (id: string, collections: string[], condition = 'if-match') =>
-      plain(
+      toPlainBody(
         await sendPlain(
           world.admin,
           'PUT',
@@ -70,8 +79,9 @@ describe('a merger registers a new minion', () => {
           { [condition]: '*' },
         ),
       );
-    const fetchWarnings = async (url: string) => String(plain(await world.admin.send('GET', url)).warnings);
-    const created = plain(await sendPlain(world.admin, 'POST', '/masters', { id: 'moved' }));
+    const fetchWarnings = async (url: string) =>
+      String(toPlainBody(await world.admin.send('GET', url)).warnings);
+    const created = toPlainBody(await sendPlain(world.admin, 'POST', '/masters', { id: 'moved' }));
     tokens.set('moved', created.token as { token: string; jti: string });
     await sendPlain(world.admin, 'POST', '/collections', { id: 'app', name: 'app.sls (not proved)' });
     await sendPlain(world.admin, 'POST', '/collections', { id: 'extra', name: 'extra' });
@@ -106,7 +116,7 @@ describe('a merger registers a new minion', () => {
     assert.ok(!(await exists('open', 'web-1')), 'looking has registered it');
     await register('open', 'web-1');
     await register('open', 'db-1');
-    const listing = plain(await world.admin.send('GET', '/masters/open/minions?collection=web'));
+    const listing = toPlainBody(await world.admin.send('GET', '/masters/open/minions?collection=web'));
     assert.deepEqual(
       (listing.items as { id: string; rule_collections: string[] }[]).map((minion) => [
         minion.id,
@@ -133,7 +143,9 @@ describe('a merger registers a new minion', () => {
   test('with audit records before the change and before the response, and never without them', async () => {
     await register('open', 'recorded');
     await register('open', 'recorded');
-    const records = (await auditRecords(world.bus)).filter((record) => record.objectRef?.name === 'recorded');
+    const records = (await readAuditRecords(world.bus)).filter(
+      (record) => record.objectRef?.name === 'recorded',
+    );
     const expectedFields = { verb: 'update', user: 'master:open', in: 'open', of: 'minions' };
     assert.deepEqual(
       records.map(({ stage, verb, user, objectRef, responseStatus }) => [
@@ -178,7 +190,7 @@ describe('a merger registers a new minion', () => {
     await assertRejects(register('open', 'forged', `${head}.${body}.${forged}`), 'unauthorized');
     const unsignedHeader = Buffer.from('{"alg":"none"}').toString('base64url');
     await assertRejects(register('open', 'forged', `${unsignedHeader}.${body}.`), 'unauthorized');
-    const second = plain(await world.admin.send('POST', '/masters/open/tokens')) as {
+    const second = toPlainBody(await world.admin.send('POST', '/masters/open/tokens')) as {
       token: string;
       jti: string;
     };
@@ -190,13 +202,13 @@ describe('a merger registers a new minion', () => {
   });
 
   test('within count and rate limits that do not affect other masters', async () => {
-    await using isolatedWorld = await startWorld({
+    await using isolatedWorld = await startApiWorld({
       start: inProcess,
       env: { MINIONS_PER_MASTER: '3', MINIONS_PER_MINUTE: '5' },
     });
     const [first, second] = await Promise.all(
       ['m1', 'm2'].map(async (id) => {
-        const created = plain(await sendPlain(isolatedWorld.admin, 'POST', '/masters', { id })) as {
+        const created = toPlainBody(await sendPlain(isolatedWorld.admin, 'POST', '/masters', { id })) as {
           token: { token: string };
         };
         return created.token.token;
@@ -220,7 +232,7 @@ describe('a merger registers a new minion', () => {
         { 'if-none-match': '*' },
       );
     assert.equal((await put('d')).status, 201, 'an operator may');
-    const listing = plain(await isolatedWorld.admin.send('GET', '/masters/m1/minions'));
+    const listing = toPlainBody(await isolatedWorld.admin.send('GET', '/masters/m1/minions'));
     assert.equal((listing.items as unknown[]).length, 4);
   });
 

@@ -12,9 +12,9 @@ import { fromPlain } from '@colonnade/value';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createRelay, ROUNDS } from '../src/estate/outbox-relay.ts';
-import { estateJobs, type JobParts, leasesOf } from '../src/jobs.ts';
-import { type ApiWorld, plain, readStream, sendPlain, startWorld } from './support.ts';
+import { createOutboxRelay, RELAY_RATE_LIMIT } from '../src/estate/outbox-relay.ts';
+import { defineLeases, estateJobs, type JobDeps } from '../src/jobs.ts';
+import { type ApiWorld, readStream, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 type RelayBus = Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
 
@@ -73,14 +73,14 @@ describe('the relay', () => {
     const { told, events } = createTelemetrySpy();
     const api = { ...(await bus.as('pillar-api')), ...busOverrides };
     const config = { relayPollMs: 20, relayLeaseMs: 10_000 };
-    const lease = { ...leasesOf(store, config).relay, holder };
+    const lease = { ...defineLeases(store, config).relay, holder };
     const deps = {
       config,
       store,
       events,
-      relay: createRelay({ store, bus: api, events, lease, drainMs: 60_000 }),
+      relay: createOutboxRelay({ store, bus: api, events, lease, drainMs: 60_000 }),
     };
-    const started = scope.use(startJob(estateJobs(deps as unknown as JobParts).relayOutbox));
+    const started = scope.use(startJob(estateJobs(deps as unknown as JobDeps).relayOutbox));
     return { started, told };
   }
 
@@ -180,14 +180,15 @@ describe('the relay', () => {
     const { started } = await startRelay({
       async publishTogether() {
         rounds += 1;
-        if (rounds < ROUNDS.burst + 20) await store.write(buildWrite(1));
+        if (rounds < RELAY_RATE_LIMIT.burst + 20) await store.write(buildWrite(1));
         return true;
       },
     });
     await store.write(buildWrite(1));
     started.wake();
-    await waitFor('all rounds', () => rounds === ROUNDS.burst + 20);
-    const allowed = ROUNDS.burst + 1 + (ROUNDS.perSecond * (performance.now() - startedMs)) / 1000;
+    await waitFor('all rounds', () => rounds === RELAY_RATE_LIMIT.burst + 20);
+    const allowed =
+      RELAY_RATE_LIMIT.burst + 1 + (RELAY_RATE_LIMIT.perSecond * (performance.now() - startedMs)) / 1000;
     assert.ok(rounds <= allowed, `${rounds} rounds`);
   });
 
@@ -322,7 +323,7 @@ describe('the relay', () => {
 describe('the relay when processes are killed', () => {
   let world: ApiWorld;
   before(async () => {
-    world = await startWorld({ env: { RELAY_LEASE_MS: '1000', RELAY_POLL_MS: '50' } });
+    world = await startApiWorld({ env: { RELAY_LEASE_MS: '1000', RELAY_POLL_MS: '50' } });
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -333,7 +334,7 @@ describe('the relay when processes are killed', () => {
       const body = { tgt_type: 'root', name: `${namePrefix}-${i}`, value: i };
       const response = await sendPlain(world.admin, 'POST', '/pillars', body).catch(() => undefined);
       if (response?.status !== 201) return ticks;
-      ticks.push(Number(plain(response).clock));
+      ticks.push(Number(toPlainBody(response).clock));
     }
   }
 

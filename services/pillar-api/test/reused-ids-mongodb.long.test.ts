@@ -1,12 +1,12 @@
 import { after, describe } from 'node:test';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { testReusedIds } from './reused-ids-suite.ts';
 
 describe('reusing the ID of a deleted collection, on MongoDB', { skip: await skipWithoutMongo() }, () => {
   const owned = new AsyncDisposableStack();
   testReusedIds(async () => {
     const mongo = owned.use(await mongoForTests());
-    return storeEnv(mongo, mongo.freshDatabase());
+    return buildStoreEnv(mongo, mongo.freshDatabase());
   });
   after(() => owned.disposeAsync());
 });

@@ -2,21 +2,30 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { openSqliteStore } from '@colonnade/estate-store';
-import { ANY, apply, approve, ask, NEW, ok, type Row, type User } from './reviewers.ts';
-import { type ApiWorld, startWorld } from './support.ts';
+import {
+  type ApiUser,
+  apply,
+  approve,
+  IF_ABSENT,
+  IF_MATCH_ANY,
+  type JsonRow,
+  sendAs,
+  sendOk,
+} from './reviewers.ts';
+import { type ApiWorld, startApiWorld } from './support.ts';
 
 export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>): void {
   let world: ApiWorld;
-  let admin: User;
-  let db: User;
-  let vendor: User;
+  let admin: ApiUser;
+  let db: ApiUser;
+  let vendor: ApiUser;
   /** Has the vendor's roles, and can also view the whole estate. */
-  let viewer: User;
+  let viewer: ApiUser;
 
   before(async () => {
-    world = await startWorld({ env: { ...(await prepareEnv?.()), DENIALS_PER_MINUTE: '1000' } });
+    world = await startApiWorld({ env: { ...(await prepareEnv?.()), DENIALS_PER_MINUTE: '1000' } });
     admin = { url: world.api.url, token: world.adminToken };
-    await ok(admin, 'PUT /review', { enabled: true });
+    await sendOk(admin, 'PUT /review', { enabled: true });
     await createCollection('linux');
     for (const id of ['db', 'vendor']) await createCollection(id, 'linux');
     db = await createMember('db');
@@ -25,26 +34,26 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
   });
   after(() => world[Symbol.asyncDispose]());
 
-  async function createMember(team: string, extra = {}): Promise<User> {
+  async function createMember(team: string, extra = {}): Promise<ApiUser> {
     const scoped_roles = ['editor', 'secret-reader'].map((role) => ({ role, collections: [team] }));
-    const { token } = await ok(admin, 'POST /tokens', { sub: team, scoped_roles, ...extra });
+    const { token } = await sendOk(admin, 'POST /tokens', { sub: team, scoped_roles, ...extra });
     return { url: admin.url, token };
   }
   const createCollection = (id: string, parent_id?: string) =>
-    ok(admin, 'POST /collections', { id, name: id, ...(parent_id && { parent_id }) });
-  const remove = (path: string) => ok(admin, `DELETE ${path}`, undefined, ANY);
+    sendOk(admin, 'POST /collections', { id, name: id, ...(parent_id && { parent_id }) });
+  const remove = (path: string) => sendOk(admin, `DELETE ${path}`, undefined, IF_MATCH_ANY);
   const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
   const createSecret = (id: string, query = '') =>
-    ok(admin, `POST /pillars${query}`, {
+    sendOk(admin, `POST /pillars${query}`, {
       ...inCollection(id),
       name: 'password',
       value: 'old',
       is_secret: true,
     });
-  const restore = (user: User, { pid, clock }: Row, conditions: object = NEW) =>
-    ask(user, `POST /pillars/${pid}/restore`, { tick: clock }, conditions);
+  const restore = (user: ApiUser, { pid, clock }: JsonRow, conditions: object = IF_ABSENT) =>
+    sendAs(user, `POST /pillars/${pid}/restore`, { tick: clock }, conditions);
 
-  async function createDeletedSecret(id: string, parent = 'db'): Promise<Row> {
+  async function createDeletedSecret(id: string, parent = 'db'): Promise<JsonRow> {
     await createCollection(id, parent);
     const secret = await createSecret(id);
     await remove(`/pillars/${secret.pid}`);
@@ -54,11 +63,11 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
     await remove(`/collections/${id}`);
     await createCollection(id, parent);
   }
-  async function assertVisible(user: User, { pid, clock }: Row, expected: boolean): Promise<void> {
-    const deleted = (await ok(user, 'GET /history/deleted')).items as Row[];
+  async function assertVisible(user: ApiUser, { pid, clock }: JsonRow, expected: boolean): Promise<void> {
+    const deleted = (await sendOk(user, 'GET /history/deleted')).items as JsonRow[];
     const results: unknown[] = [deleted.some((pillar) => pillar.pid === pid)];
     for (const path of ['versions', `versions/${clock}`, 'diff'])
-      results.push((await ask(user, `GET /pillars/${pid}/${path}`)).status);
+      results.push((await sendAs(user, `GET /pillars/${pid}/${path}`)).status);
     assert.deepEqual(results, expected ? [true, 200, 200, 200] : [false, 404, 403, 403]);
   }
 
@@ -81,12 +90,12 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
     for (const parent of ['vendor', 'db']) await recreate('again', parent);
     for (const user of [db, await createMember('again')]) await assertVisible(user, secret, true);
     assert.equal((await restore(db, secret)).status, 200);
-    assert.equal((await ok(db, `POST /pillars/${secret.pid}/reveal`)).value, 'old');
+    assert.equal((await sendOk(db, `POST /pillars/${secret.pid}/reveal`)).value, 'old');
   });
 
   test('a moved collection takes its history along', async () => {
     const secret = await createDeletedSecret('moved');
-    await ok(admin, 'PATCH /collections/moved', { parent_id: 'vendor' }, ANY);
+    await sendOk(admin, 'PATCH /collections/moved', { parent_id: 'vendor' }, IF_MATCH_ANY);
     await assertVisible(vendor, secret, true);
     await assertVisible(db, secret, false);
     await recreate('moved', 'vendor');
@@ -109,30 +118,36 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
       await createCollection(id, 'db');
       const secret = await createSecret(id);
       const path = `/pillars/${secret.pid}`;
-      await ok(admin, `POST ${path}/replace`, { value: 'new' }, ANY);
-      await ok(admin, `POST ${path}/move`, inCollection('db'), ANY);
+      await sendOk(admin, `POST ${path}/replace`, { value: 'new' }, IF_MATCH_ANY);
+      await sendOk(admin, `POST ${path}/move`, inCollection('db'), IF_MATCH_ANY);
       await recreate(id, 'vendor');
-      await ok(admin, `POST ${path}/move`, inCollection(destination === 'same' ? id : destination), ANY);
-      for (const user of [viewer, vendor]) assert.equal((await restore(user, secret, ANY)).status, 403);
-      assert.equal(((await ok(vendor, `GET ${path}/versions`)).items as Row[]).length, 1);
-      assert.equal((await restore(admin, secret, ANY)).status, 200);
+      await sendOk(
+        admin,
+        `POST ${path}/move`,
+        inCollection(destination === 'same' ? id : destination),
+        IF_MATCH_ANY,
+      );
+      for (const user of [viewer, vendor])
+        assert.equal((await restore(user, secret, IF_MATCH_ANY)).status, 403);
+      assert.equal(((await sendOk(vendor, `GET ${path}/versions`)).items as JsonRow[]).length, 1);
+      assert.equal((await restore(admin, secret, IF_MATCH_ANY)).status, 200);
     });
 
   test('a secret that was proposed for the old collection cannot be revealed', async () => {
     await createCollection('proposed', 'db');
     const { id } = await createSecret('proposed', '?propose=true');
-    const [secret] = (await ok(admin, `GET /proposals/${id}/effects`)).secrets as Row[];
+    const [secret] = (await sendOk(admin, `GET /proposals/${id}/effects`)).secrets as JsonRow[];
     const reveal = `POST /pillars/${secret?.pid}/reveal?proposal=${id}`;
-    await ok(db, reveal);
+    await sendOk(db, reveal);
     await recreate('proposed', 'vendor');
-    assert.equal((await ask(viewer, reveal)).status, 403);
-    await ok(admin, reveal);
+    assert.equal((await sendAs(viewer, reveal)).status, 403);
+    await sendOk(admin, reveal);
   });
 
-  async function assertProposalStaysSecret({ pid }: Row, { id }: Row): Promise<void> {
+  async function assertProposalStaysSecret({ pid }: JsonRow, { id }: JsonRow): Promise<void> {
     const reveal = `POST /pillars/${pid}/reveal?proposal=${id}`;
-    for (const user of [vendor, viewer]) assert.equal((await ask(user, reveal)).status, 403);
-    assert.equal((await ok(await createMember('linux'), reveal)).value, 'old');
+    for (const user of [vendor, viewer]) assert.equal((await sendAs(user, reveal)).status, 403);
+    assert.equal((await sendOk(await createMember('linux'), reveal)).value, 'old');
   }
 
   test('an unapproved move out of the old collection reveals nothing', async () => {
@@ -140,7 +155,12 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
     await createCollection('destination', 'vendor');
     const secret = await createSecret('source');
     const path = `/pillars/${secret.pid}`;
-    const proposal = await ok(admin, `POST ${path}/move?propose=true`, inCollection('destination'), ANY);
+    const proposal = await sendOk(
+      admin,
+      `POST ${path}/move?propose=true`,
+      inCollection('destination'),
+      IF_MATCH_ANY,
+    );
     await remove(path);
     await recreate('source', 'vendor');
     await assertProposalStaysSecret(secret, proposal);
@@ -150,23 +170,27 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
     const secret = await createDeletedSecret('pending');
     await recreate('pending', 'vendor');
     const request = `POST /pillars/${secret.pid}/restore?propose=true`;
-    await assertProposalStaysSecret(secret, await ok(admin, request, { tick: secret.clock }, NEW));
+    await assertProposalStaysSecret(secret, await sendOk(admin, request, { tick: secret.clock }, IF_ABSENT));
   });
 
   test("an applied proposal still shows its values to the old collection's team", async () => {
     await createCollection('written', 'db');
-    const pillar = await ok(db, 'POST /pillars', { ...inCollection('written'), name: 'a', value: 'private' });
-    const { id } = await ok(db, `DELETE /pillars/${pillar.pid}?propose=true`, undefined, ANY);
+    const pillar = await sendOk(db, 'POST /pillars', {
+      ...inCollection('written'),
+      name: 'a',
+      value: 'private',
+    });
+    const { id } = await sendOk(db, `DELETE /pillars/${pillar.pid}?propose=true`, undefined, IF_MATCH_ANY);
     await approve(admin, id);
     assert.equal((await apply(db, id)).status, 200);
     await recreate('written', 'vendor');
-    assert.match(JSON.stringify(await ok(db, `GET /proposals/${id}`)), /private/u);
+    assert.match(JSON.stringify(await sendOk(db, `GET /proposals/${id}`)), /private/u);
   });
 
   /** Creates a repository, and returns a function that plans a pillar in the collection `ID-cache` below it. */
   async function createRepository(id: string) {
     await createCollection(id);
-    const { clock } = await ok(admin, 'POST /repositories', { id, owns: [{ kind: 'collection', id }] });
+    const { clock } = await sendOk(admin, 'POST /repositories', { id, owns: [{ kind: 'collection', id }] });
     return async (form: unknown, seen = clock): Promise<string> => {
       const scope = { kind: 'collection', id: `${id}-cache` };
       const records = [
@@ -196,7 +220,7 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
       await createCollection(`${id}-cache`, isOwn ? id : 'db');
       const { sealed } = await createSecret(`${id}-cache`, '?propose=true');
       await recreate(`${id}-cache`, id);
-      const problems = await plan({ '!sealed': (sealed as { fields: Row[] }).fields[0]?.id });
+      const problems = await plan({ '!sealed': (sealed as { fields: JsonRow[] }).fields[0]?.id });
       assert.equal(problems === '[]', isOwn, problems);
     });
 
@@ -205,13 +229,19 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
       const plan = await createRepository(id);
       await createCollection(`${id}-cache`, isOwn ? id : 'db');
       const outline = { port: 1, key: { '!secret': 'old' } };
-      const { pid } = await ok(admin, 'POST /pillars', {
+      const { pid } = await sendOk(admin, 'POST /pillars', {
         ...inCollection(`${id}-cache`),
         name: 'password',
         outline,
       });
-      const cleaned = await ok(admin, `PUT /pillars/${pid}/outline`, { outline: { port: 1 } }, ANY);
-      const { outline: form } = ((await ok(admin, `GET /pillars/${pid}/versions`)).items as Row[])[0] ?? {};
+      const cleaned = await sendOk(
+        admin,
+        `PUT /pillars/${pid}/outline`,
+        { outline: { port: 1 } },
+        IF_MATCH_ANY,
+      );
+      const { outline: form } =
+        ((await sendOk(admin, `GET /pillars/${pid}/versions`)).items as JsonRow[])[0] ?? {};
       await remove(`/pillars/${pid}`);
       await recreate(`${id}-cache`, id);
       const problems = await plan(form, (await restore(admin, cleaned)).clock);
@@ -242,7 +272,7 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
     const plan = await createRepository('trimmed');
     await createCollection('trimmed-cache', 'db');
     const { sealed } = await createSecret('trimmed-cache', '?propose=true');
-    const form = { '!sealed': (sealed as { fields: Row[] }).fields[0]?.id };
+    const form = { '!sealed': (sealed as { fields: JsonRow[] }).fields[0]?.id };
     await remove('/collections/trimmed-cache');
     await trimAllHistory();
     assert.notEqual(await plan(form), '[]');
@@ -256,14 +286,19 @@ export function testReusedIds(prepareEnv?: () => Promise<Record<string, string>>
     const { sealed } = await createSecret('kept-cache', '?propose=true');
     const { clock } = await createCollection('unrelated');
     await trimAllHistory();
-    assert.equal(await plan({ '!sealed': (sealed as { fields: Row[] }).fields[0]?.id }, clock), '[]');
+    assert.equal(await plan({ '!sealed': (sealed as { fields: JsonRow[] }).fields[0]?.id }, clock), '[]');
   });
 
   test('an unapproved restore reveals nothing after retention has removed the pillar', async () => {
     const { pid, clock } = await createDeletedSecret('expired');
     await recreate('expired', 'vendor');
-    const { id } = await ok(admin, `POST /pillars/${pid}/restore?propose=true`, { tick: clock }, NEW);
+    const { id } = await sendOk(
+      admin,
+      `POST /pillars/${pid}/restore?propose=true`,
+      { tick: clock },
+      IF_ABSENT,
+    );
     await trimAllHistory();
-    assert.equal((await ask(vendor, `POST /pillars/${pid}/reveal?proposal=${id}`)).status, 403);
+    assert.equal((await sendAs(vendor, `POST /pillars/${pid}/reveal?proposal=${id}`)).status, 403);
   });
 }

@@ -2,18 +2,18 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { createApiClient } from '@colonnade/embedded';
-import { plain, sendPlain } from './support.ts';
+import { sendPlain, toPlainBody } from './support.ts';
 
-export type Row = Record<string, unknown>;
-type PlainResponse = Row & { status: number };
+export type JsonRow = Record<string, unknown>;
+type PlainResponse = JsonRow & { status: number };
 /** A credential, and the pillar-api that it is sent to. */
-export type User = { id?: unknown; token: unknown; url: string };
+export type ApiUser = { id?: unknown; token: unknown; url: string };
 
-export const NEW = { 'if-none-match': '*' };
-export const ANY = { 'if-match': '*' };
+export const IF_ABSENT = { 'if-none-match': '*' };
+export const IF_MATCH_ANY = { 'if-match': '*' };
 
-export async function ask(
-  { token, url }: User,
+export async function sendAs(
+  { token, url }: ApiUser,
   request: string,
   body?: object,
   extraHeaders = {},
@@ -21,11 +21,11 @@ export async function ask(
   const [method = '', route = ''] = request.split(' ');
   const headers = { 'colonnade-reason': 'Why', ...extraHeaders };
   const response = await sendPlain(createApiClient(url, String(token)), method, route, body, headers);
-  return { ...plain(response), status: response.status };
+  return { ...toPlainBody(response), status: response.status };
 }
 
-export async function ok(...request: Parameters<typeof ask>): Promise<PlainResponse> {
-  const response = await ask(...request);
+export async function sendOk(...request: Parameters<typeof sendAs>): Promise<PlainResponse> {
+  const response = await sendAs(...request);
   assert.ok(response.status < 300, JSON.stringify(response));
   return response;
 }
@@ -35,15 +35,20 @@ export function assertRefused({ status, detail }: PlainResponse, expected: numbe
   assert.match(String(detail), pattern);
 }
 
-export async function createToken(creator: User, sub: string, role: string | object): Promise<User> {
+export async function createToken(creator: ApiUser, sub: string, role: string | object): Promise<ApiUser> {
   const roles = typeof role === 'string' ? { roles: [role] } : { scoped_roles: [role] };
-  const { id, token } = await ok(creator, 'POST /tokens', { sub, ...roles });
+  const { id, token } = await sendOk(creator, 'POST /tokens', { sub, ...roles });
   return { id, token, url: creator.url };
 }
 
-export function write(user: User, collection_id: string, query = '', overrides = {}): Promise<PlainResponse> {
+export function writePillar(
+  user: ApiUser,
+  collection_id: string,
+  query = '',
+  overrides = {},
+): Promise<PlainResponse> {
   const name = `app_${randomBytes(4).toString('hex')}`;
-  return ask(user, `POST /pillars${query}`, {
+  return sendAs(user, `POST /pillars${query}`, {
     tgt_type: 'collection',
     collection_id,
     name,
@@ -52,16 +57,16 @@ export function write(user: User, collection_id: string, query = '', overrides =
   });
 }
 
-export async function propose(user: User, collection: string): Promise<unknown> {
-  const response = await write(user, collection, '?propose=true');
+export async function propose(user: ApiUser, collection: string): Promise<unknown> {
+  const response = await writePillar(user, collection, '?propose=true');
   assert.equal(response.status, 202, JSON.stringify(response));
   return response.id;
 }
 
-export async function approve(user: User, id: unknown): Promise<PlainResponse> {
-  const { digest } = await ok(user, `GET /proposals/${id}/effects`);
-  return await ask(user, `POST /proposals/${id}/approve`, { digest });
+export async function approve(user: ApiUser, id: unknown): Promise<PlainResponse> {
+  const { digest } = await sendOk(user, `GET /proposals/${id}/effects`);
+  return await sendAs(user, `POST /proposals/${id}/approve`, { digest });
 }
 
-export const apply = (user: User, id: unknown) => ask(user, `POST /proposals/${id}/apply`);
-export const acknowledge = (user: User, id: unknown) => ask(user, `POST /proposals/${id}/acknowledge`);
+export const apply = (user: ApiUser, id: unknown) => sendAs(user, `POST /proposals/${id}/apply`);
+export const acknowledge = (user: ApiUser, id: unknown) => sendAs(user, `POST /proposals/${id}/acknowledge`);

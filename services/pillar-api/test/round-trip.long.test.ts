@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { after, before, describe, test } from 'node:test';
-import { canonicalText, fromPlain, parseValue, toPlain, type Value } from '@colonnade/value';
+import { fromPlain, parseValue, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
 import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { inProcess } from './in-process.ts';
-import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** Exporting an estate and importing it into an empty one must reproduce the estate, on every store. */
 
@@ -83,7 +83,10 @@ async function importEstate(world: ApiWorld, text: string, format: Format): Prom
 
 async function expectSuccess(response: ReturnType<typeof sendPlain>): Promise<Record<string, unknown>> {
   const { status, value } = await response;
-  assert.ok(status === 200 || status === 201, `${status} ${value === undefined ? '' : canonicalText(value)}`);
+  assert.ok(
+    status === 200 || status === 201,
+    `${status} ${value === undefined ? '' : stringifyCanonical(value)}`,
+  );
   return toPlain(value ?? null) as Record<string, unknown>;
 }
 
@@ -186,7 +189,7 @@ async function seedTasks(world: ApiWorld): Promise<void> {
 async function revealAllSecrets(world: ApiWorld): Promise<Record<string, unknown>> {
   const plaintexts: Record<string, unknown> = {};
   for (const tgt_type of ['root', 'collection', 'minion', 'task', 'task_tpl']) {
-    const searchResult = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { tgt_type }));
+    const searchResult = toPlainBody(await sendPlain(world.admin, 'POST', '/pillars/search', { tgt_type }));
     for (const item of searchResult.items as {
       pid: string;
       pillarenv: string;
@@ -194,7 +197,7 @@ async function revealAllSecrets(world: ApiWorld): Promise<Record<string, unknown
       is_secret: boolean;
     }[]) {
       if (!item.is_secret) continue;
-      const { value } = plain(await sendPlain(world.admin, 'POST', `/pillars/${item.pid}/reveal`));
+      const { value } = toPlainBody(await sendPlain(world.admin, 'POST', `/pillars/${item.pid}/reveal`));
       plaintexts[`${item.pillarenv} ${item.name}`] = value;
     }
   }
@@ -226,7 +229,7 @@ async function assertRoundTrip(sourceWorld: ApiWorld, targetWorld: ApiWorld, for
   const secrets = await revealAllSecrets(sourceWorld);
   assert.equal(Object.keys(secrets).length, 3 + 5 + 2);
   assert.deepEqual(await revealAllSecrets(targetWorld), secrets);
-  const pending = plain(await sendPlain(targetWorld.admin, 'GET', '/inventories?state=pending'));
+  const pending = toPlainBody(await sendPlain(targetWorld.admin, 'GET', '/inventories?state=pending'));
   assert.deepEqual(
     (pending.items as { minion_id: string }[]).map(({ minion_id }) => minion_id),
     ['waits'],
@@ -236,7 +239,7 @@ async function assertRoundTrip(sourceWorld: ApiWorld, targetWorld: ApiWorld, for
 describe('an estate that is exported and imported', () => {
   let sourceWorld: ApiWorld;
   before(async () => {
-    sourceWorld = await startWorld({ start: inProcess, kmsEnv });
+    sourceWorld = await startApiWorld({ start: inProcess, kmsEnv });
     await seedEstate(sourceWorld);
   });
   after(() => sourceWorld?.[Symbol.asyncDispose]());
@@ -246,7 +249,7 @@ describe('an estate that is exported and imported', () => {
       const text = await exportEstate(sourceWorld, format);
       assert.ok(!text.includes('hunter2'));
       assert.equal(text.match(/\$enc/gu)?.length, 10);
-      const { enrolment_ids } = plain(await sendPlain(sourceWorld.admin, 'GET', '/services/shop'));
+      const { enrolment_ids } = toPlainBody(await sendPlain(sourceWorld.admin, 'GET', '/services/shop'));
       for (const id of enrolment_ids as string[]) assert.ok(!text.includes(id));
     }
   });
@@ -254,7 +257,7 @@ describe('an estate that is exported and imported', () => {
   test('keeps the key order of mappings, and treats a different order as a change', async () => {
     const record = (value: string) =>
       `{"kind":"pillar","tgt_type":"root","name":"mapping","value":${value}}\n`;
-    await using targetWorld = await startWorld({ start: inProcess, kmsEnv });
+    await using targetWorld = await startApiWorld({ start: inProcess, kmsEnv });
     assert.equal((await importEstate(targetWorld, record(MAPPING), 'json')).pillars?.created, 1);
     assert.ok((await exportEstate(targetWorld, 'json')).includes(`"value":${MAPPING}`));
     assert.match(
@@ -272,7 +275,7 @@ describe('an estate that is exported and imported', () => {
 
   for (const format of ['yaml', 'json'] as const) {
     test(`as ${format}, from SQLite to SQLite`, async () => {
-      await using targetWorld = await startWorld({ start: inProcess, kmsEnv });
+      await using targetWorld = await startApiWorld({ start: inProcess, kmsEnv });
       await assertRoundTrip(sourceWorld, targetWorld, format);
     });
   }
@@ -288,7 +291,7 @@ describe('an estate that is exported and imported', () => {
       ...(mongo.user === undefined ? {} : { STORE_USER: mongo.user }),
       ...(mongo.password === undefined ? {} : { STORE_PASSWORD: mongo.password }),
     };
-    await using targetWorld = await startWorld({ start: inProcess, kmsEnv, env });
+    await using targetWorld = await startApiWorld({ start: inProcess, kmsEnv, env });
     const buildPillarLines = (count: number, value: string) =>
       Array.from({ length: count }, (_, i) =>
         JSON.stringify({ kind: 'pillar', tgt_type: 'root', name: `p${i}`, value: [value] }),
@@ -305,7 +308,7 @@ describe('an estate that is exported and imported', () => {
       assert.equal(response.status, 413);
     }
     await assertRoundTrip(sourceWorld, targetWorld, 'yaml');
-    await using returnWorld = await startWorld({
+    await using returnWorld = await startApiWorld({
       start: inProcess,
       kmsEnv,
       env: { MONGODB_IMPORT_MAX_MIB: '1' },
@@ -315,19 +318,25 @@ describe('an estate that is exported and imported', () => {
   });
 
   test("keeps an existing service's enrolments, and takes its types from the file", async () => {
-    await using targetWorld = await startWorld({ start: inProcess, kmsEnv });
+    await using targetWorld = await startApiWorld({ start: inProcess, kmsEnv });
     await expectSuccess(sendPlain(targetWorld.admin, 'POST', '/services', { id: 'shop', types: [] }));
     const { id } = await expectSuccess(sendPlain(targetWorld.admin, 'POST', '/services/shop/enrolments'));
     const counts = await importEstate(targetWorld, await exportEstate(sourceWorld, 'yaml'), 'yaml');
     assert.deepEqual(counts.services, { created: 1, updated: 1, unchanged: 0 });
-    const shop = plain(await sendPlain(targetWorld.admin, 'GET', '/services/shop'));
+    const shop = toPlainBody(await sendPlain(targetWorld.admin, 'GET', '/services/shop'));
     assert.deepEqual(shop.enrolment_ids, [id]);
-    assert.deepEqual(shop.types, plain(await sendPlain(sourceWorld.admin, 'GET', '/services/shop')).types);
-    assert.deepEqual(plain(await sendPlain(targetWorld.admin, 'GET', '/services/mill')).enrolment_ids, []);
+    assert.deepEqual(
+      shop.types,
+      toPlainBody(await sendPlain(sourceWorld.admin, 'GET', '/services/shop')).types,
+    );
+    assert.deepEqual(
+      toPlainBody(await sendPlain(targetWorld.admin, 'GET', '/services/mill')).enrolment_ids,
+      [],
+    );
   });
 
   test('is rejected entirely if a secret cannot be decrypted because its key, location or kid differs', async () => {
-    await using targetWorld = await startWorld({ start: inProcess });
+    await using targetWorld = await startApiWorld({ start: inProcess });
     const text = await exportEstate(sourceWorld, 'json');
     const response = await fetch(new URL('/import', targetWorld.api.url), {
       method: 'POST',

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
-import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { plain, sendPlain, startWorld } from './support.ts';
+import { sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** A 1 MiB transaction holds 512 changes. */
 const [FILES, MINIONS_PER_FILE] = [3, 300];
@@ -14,8 +14,8 @@ test('on MongoDB, the surviving process finishes a rule that is too large for on
   skip: await skipWithoutMongo(),
 }, async () => {
   await using mongo = await mongoForTests();
-  await using world = await startWorld({
-    env: { STORE_PATH: '', ...storeEnv(mongo, mongo.freshDatabase()), MONGODB_IMPORT_MAX_MIB: '1' },
+  await using world = await startApiWorld({
+    env: { STORE_PATH: '', ...buildStoreEnv(mongo, mongo.freshDatabase()), MONGODB_IMPORT_MAX_MIB: '1' },
   });
   const survivor = createApiClient((await world.startApi()).url, world.adminToken);
   await sendPlain(survivor, 'POST', '/masters', { id: 'east' });
@@ -37,14 +37,17 @@ test('on MongoDB, the surviving process finishes a rule that is too large for on
     );
   const countMembers = async () => {
     const rule = { field: 'minion_id', op: 'glob', pattern: '*' };
-    const { joining } = plain(await sendPlain(survivor, 'POST', '/collections/web/rule/preview', { rule }));
+    const { joining } = toPlainBody(
+      await sendPlain(survivor, 'POST', '/collections/web/rule/preview', { rule }),
+    );
     return FILES * MINIONS_PER_FILE - (joining as { count: number }).count;
   };
   assert.equal((await setRule(survivor, 'web-0-*')).status, 200);
   assert.equal(await countMembers(), MINIONS_PER_FILE);
 
   const setting = setRule(world.admin, 'web-*').catch(() => undefined);
-  const fetchRule = async () => JSON.stringify(plain(await survivor.send('GET', '/collections/web')).rule);
+  const fetchRule = async () =>
+    JSON.stringify(toPlainBody(await survivor.send('GET', '/collections/web')).rule);
   await waitFor('the rule', async () => (await fetchRule()).includes('"web-*"'), { everyMs: 5 });
   await world.api.kill('SIGKILL');
   assert.equal(await setting, undefined);

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { createApiClient } from '@colonnade/embedded';
 import { findPython } from '../../../test/support/python.ts';
-import { plain, startWorld } from './support.ts';
+import { startApiWorld, toPlainBody } from './support.ts';
 
 const run = promisify(execFile);
 const DAY_S = 86_400;
@@ -36,10 +36,10 @@ except engine.IdentityError as error:
 `;
 
 test('the engine enrolls with a real pillar-api even after a lost response, keeps its own file, renews, recovers, and learns of a revocation', async () => {
-  await using world = await startWorld();
+  await using world = await startApiWorld();
   const { command } = await findPython();
   await world.admin.call('POST', '/masters', { id: 'salt-east' });
-  const enrolment = plain(await world.admin.call('POST', '/masters/salt-east/enrolments'));
+  const enrolment = toPlainBody(await world.admin.call('POST', '/masters/salt-east/enrolments'));
   const identityFile = path.join(world.dir, 'salt-identity');
   const enrollmentFile = path.join(world.dir, 'salt-once');
   await writeFile(enrollmentFile, `${enrolment.token}\n`, { mode: 0o600 });
@@ -57,7 +57,7 @@ test('the engine enrolls with a real pillar-api even after a lost response, keep
     ).stdout.trim();
   const fetchIdentity = async () => {
     const { token } = JSON.parse(await readFile(identityFile, 'utf8')) as { token: string };
-    return plain(await createApiClient(world.api.url, token).send('GET', '/identity'));
+    return toPlainBody(await createApiClient(world.api.url, token).send('GET', '/identity'));
   };
 
   assert.equal(await runKeepIdentity(0, 'lost'), 'refused: the connection broke');
@@ -88,7 +88,7 @@ test('the engine enrolls with a real pillar-api even after a lost response, keep
   await world.admin.call('DELETE', `/masters/salt-east/tokens/${enrolment.id}`);
   for (const lateS of [2 * DAY_S + 500, 3 * DAY_S])
     assert.match(await runKeepIdentity(lateS), /refused: .*401 \(unauthorized\).*colonnade master enrol/u);
-  const nextEnrollment = plain(await world.admin.call('POST', '/masters/salt-east/enrolments'));
+  const nextEnrollment = toPlainBody(await world.admin.call('POST', '/masters/salt-east/enrolments'));
   await writeFile(enrollmentFile, `${nextEnrollment.token}\n`, { mode: 0o600 });
   assert.equal(await runKeepIdentity(3 * DAY_S), 'enrolled');
   assert.equal(await runKeepIdentity(4 * DAY_S), 'recovered');

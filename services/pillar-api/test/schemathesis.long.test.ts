@@ -8,9 +8,9 @@ import { promisify } from 'node:util';
 import { OPERATIONS } from '@colonnade/contracts';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { ensureVenv } from '../../../test/support/python.ts';
-import { enrolMaster, provisionSharedFiles } from '../../../test/support/shared-files.ts';
-import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
-import { plain, sendPlain } from './support.ts';
+import { enrollMaster, provisionSharedFiles } from '../../../test/support/shared-files.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../../test/support/stack.ts';
+import { sendPlain, toPlainBody } from './support.ts';
 
 /** Pinned, because other versions generate different requests. */
 const SCHEMATHESIS = 'schemathesis==4.32.5';
@@ -57,14 +57,14 @@ describe('requests that schemathesis generates from the document', { timeout: 1_
     token: unknown = stack.stack.secrets.adminToken,
   ) {
     const response = await sendPlain(stack.api, 'POST', url, body, { authorization: `Bearer ${token}` });
-    assert.ok(response.status < 300, JSON.stringify(plain(response)));
-    return plain(response);
+    assert.ok(response.status < 300, JSON.stringify(toPlainBody(response)));
+    return toPlainBody(response);
   }
 
   before(async () => {
     python = await ensureVenv('schemathesis', [SCHEMATHESIS]);
     // WEBHOOK_ORIGINS must stay unset: then pillar-api refuses every made-up webhook, and calls no other host.
-    stack = resources.use(await stackForTests({ env: { DENIALS_PER_MINUTE: '1000000' }, exchangePort: 0 }));
+    stack = resources.use(await startTestStack({ env: { DENIALS_PER_MINUTE: '1000000' }, exchangePort: 0 }));
     await provisionSharedFiles(stack, 64);
     // Create the records that the document's examples refer to.
     await create('/collections', { id: 'web', name: 'Web' });
@@ -74,7 +74,7 @@ describe('requests that schemathesis generates from the document', { timeout: 1_
       types: [{ type: 'order.placed' }],
       subscription: { events: ['pillar.*'] },
     });
-    await writeEstate(stack.api).minion('salt-west', 'web-1.example', ['web']);
+    await createEstateWriter(stack.api).minion('salt-west', 'web-1.example', ['web']);
   });
   after(() => resources.disposeAsync());
 
@@ -115,7 +115,7 @@ describe('requests that schemathesis generates from the document', { timeout: 1_
       { secret: randomBytes(32).toString('base64url') },
       await enroll(),
     );
-    const identity = await enrolMaster(stack, 'salt-west');
+    const identity = await enrollMaster(stack, 'salt-west');
     const tokensByPath = {
       '^/identity/pillars': (await create('/identity/renew', { minion: 'web-1.example' }, identity)).token,
       '^/events': service.token,

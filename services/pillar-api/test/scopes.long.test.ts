@@ -1,8 +1,15 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
-import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
-import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
+import type { ApiClient, ApiClientResponse } from '@colonnade/embedded';
+import {
+  type ApiWorld,
+  assertProblem,
+  requireEtag,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 /** A marker that appears in everything the scoped user must not see. */
 const OUTSIDE = 'outsider';
@@ -24,7 +31,7 @@ const BODIES: Readonly<Record<string, unknown>> = {
   'POST /inventories': { master: 'm1', minion_id: OUTSIDE },
 };
 
-const toJson = (response: ApiAnswer) => JSON.stringify(plain(response));
+const toJson = (response: ApiClientResponse) => JSON.stringify(toPlainBody(response));
 
 describe('scoped roles', () => {
   let world: ApiWorld;
@@ -36,11 +43,11 @@ describe('scoped roles', () => {
   const createPillar = async (body: Record<string, unknown>) => {
     const created = await sendPlain(world.admin, 'POST', '/pillars', body);
     assert.equal(created.status, 201, toJson(created));
-    pids.set(String(body.name), String(plain(created).pid));
+    pids.set(String(body.name), String(toPlainBody(created).pid));
   };
   before(async () => {
     // Every route is denied here, several times.
-    world = await startWorld({ env: { DENIALS_PER_MINUTE: '1000' } });
+    world = await startApiWorld({ env: { DENIALS_PER_MINUTE: '1000' } });
     const sendAsAdmin = (method: string, url: string, body: unknown, headers?: Record<string, string>) =>
       sendPlain(world.admin, method, url, body, headers);
     await sendAsAdmin('POST', '/collections', { id: 'out', name: OUTSIDE });
@@ -64,7 +71,8 @@ describe('scoped roles', () => {
     await sendAsAdmin('POST', '/tasks/templates', { id: 'tpl', name: OUTSIDE, schema: true });
     const targets = { tpl_id: 'tpl', minions: [{ master: 'm1', minion_id: OUTSIDE }] };
     task = String(
-      plain(await sendAsAdmin('POST', '/tasks', { ...targets, pillars: [{ name: OUTSIDE, value: 1 }] })).id,
+      toPlainBody(await sendAsAdmin('POST', '/tasks', { ...targets, pillars: [{ name: OUTSIDE, value: 1 }] }))
+        .id,
     );
     scoped = await world.scoped(ROLES.map((role) => ({ role, collections: ['in'] })));
   });
@@ -132,15 +140,15 @@ describe('scoped roles', () => {
     };
     const created = await sendPlain(scoped, 'POST', '/pillars', body);
     assert.equal(created.status, 201, toJson(created));
-    const url = `/pillars/${plain(created).pid}`;
-    assert.equal(plain(await scoped.send('POST', `${url}/reveal`)).value, 's');
+    const url = `/pillars/${toPlainBody(created).pid}`;
+    assert.equal(toPlainBody(await scoped.send('POST', `${url}/reveal`)).value, 's');
     assert.equal((await scoped.send('GET', `${url}/versions`)).status, 200);
-    const detail = plain(await scoped.send('GET', '/collections/below'));
+    const detail = toPlainBody(await scoped.send('GET', '/collections/below'));
     assert.deepEqual(
       (detail.ancestors as { id: string }[]).map(({ id }) => id),
       ['in'],
     );
-    const removed = await scoped.send('DELETE', url, undefined, { 'if-match': etagOfAnswer(created) });
+    const removed = await scoped.send('DELETE', url, undefined, { 'if-match': requireEtag(created) });
     assert.equal(removed.status, 204);
   });
 
@@ -164,7 +172,7 @@ describe('scoped roles', () => {
   test('name prefixes also apply to lists', async () => {
     await createPillar({ tgt_type: 'root', name: 'app_one', value: 1 });
     const app = await world.scoped([{ role: 'editor', name_prefixes: ['app_'] }]);
-    const visiblePillars = plain(await sendPlain(app, 'POST', '/pillars/list', {})).items as {
+    const visiblePillars = toPlainBody(await sendPlain(app, 'POST', '/pillars/list', {})).items as {
       name: string;
     }[];
     assert.deepEqual(
@@ -187,7 +195,7 @@ describe('scoped roles', () => {
 
   test('tokens show their scopes and last use, and an invalid scope is rejected', async () => {
     const scope = { role: 'viewer', collections: ['in'], name_prefixes: ['a'] };
-    const created = plain(
+    const created = toPlainBody(
       await sendPlain(world.admin, 'POST', '/tokens', { sub: 'eve', scoped_roles: [scope] }),
     );
     assert.deepEqual([created.scoped_roles, created.last_used_at], [[scope], null]);

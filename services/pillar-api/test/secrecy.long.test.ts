@@ -1,26 +1,26 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { decode, zCloudEvent } from '@colonnade/contracts';
-import type { ApiAnswer } from '@colonnade/embedded';
+import type { ApiClientResponse } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
-import { findTraces, searchFolder } from '../../../test/support/search-traces.ts';
+import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/search-traces.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
-  auditRecords,
-  etagOfAnswer,
-  plain,
+  readAuditRecords,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 describe('converting between plain and secret', () => {
   let world: ApiWorld;
 
   before(async () => {
-    world = await startWorld({ env: { LOG_LEVEL: 'trace' } });
+    world = await startApiWorld({ env: { LOG_LEVEL: 'trace' } });
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -33,9 +33,9 @@ describe('converting between plain and secret', () => {
       undefined,
       etag === undefined ? {} : { 'if-match': etag },
     );
-  const getPid = (response: ApiAnswer) => plain(response).pid;
+  const getPid = (response: ApiClientResponse) => toPlainBody(response).pid;
   const fetchHistory = async (pid: unknown) => {
-    const { items } = plain(await world.admin.send('GET', `/pillars/${pid}/versions`));
+    const { items } = toPlainBody(await world.admin.send('GET', `/pillars/${pid}/versions`));
     return (items as Record<string, unknown>[]).map(({ op, value, purged }) => [op, value, purged]);
   };
   const put = (pid: unknown, value: unknown, etag: string) =>
@@ -44,15 +44,15 @@ describe('converting between plain and secret', () => {
   test('sealing a plain pillar leaves no trace of its values in the store, logs, events or audit records', async () => {
     const exposed = ['exposed-at-first-0001', 'exposed-later-000002'];
     const created = await create('was-plain', { password: exposed[0] });
-    const changed = await put(getPid(created), exposed[1], etagOfAnswer(created));
+    const changed = await put(getPid(created), exposed[1], requireEtag(created));
     const editor = await world.as(['editor']);
-    const sealed = await postAction(getPid(created), 'seal', etagOfAnswer(changed), editor);
+    const sealed = await postAction(getPid(created), 'seal', requireEtag(changed), editor);
     assert.deepEqual(
-      [sealed.status, plain(sealed).value, plain(sealed).is_secret],
+      [sealed.status, toPlainBody(sealed).value, toPlainBody(sealed).is_secret],
       [200, '*******', true],
-      JSON.stringify(plain(sealed)),
+      JSON.stringify(toPlainBody(sealed)),
     );
-    const files = await searchFolder(world.dir, exposed);
+    const files = await scanFolderForSecrets(world.dir, exposed);
     assert.ok(files.files >= 4);
     assert.deepEqual(files.traces, []);
     assert.deepEqual(await fetchHistory(getPid(created)), [
@@ -60,9 +60,9 @@ describe('converting between plain and secret', () => {
       ['update', null, true],
       ['update', '*******', false],
     ]);
-    assert.equal(plain(await postAction(getPid(created), 'reveal')).value, exposed[1]);
+    assert.equal(toPlainBody(await postAction(getPid(created), 'reveal')).value, exposed[1]);
     const fetched = await world.admin.send('GET', `/pillars/${getPid(created)}`);
-    assert.equal(etagOfAnswer(fetched), etagOfAnswer(sealed));
+    assert.equal(requireEtag(fetched), requireEtag(sealed));
     await waitFor('its event', async () => {
       const events = (await readStream(world.bus, 'EVENTS')).map((message) =>
         decode(zCloudEvent, message.data),
@@ -73,7 +73,7 @@ describe('converting between plain and secret', () => {
     for (const stream of ['EVENTS', 'AUDIT']) {
       const messages = await readStream(world.bus, stream);
       assert.deepEqual(
-        messages.flatMap((message) => findTraces(stream, message.data, exposed)),
+        messages.flatMap((message) => findSecretLeaks(stream, message.data, exposed)),
         [],
       );
     }
@@ -84,22 +84,22 @@ describe('converting between plain and secret', () => {
     const pid = getPid(created);
     for (const roles of [['editor'], ['secret-reader']]) {
       assertProblem(
-        await postAction(pid, 'unseal', etagOfAnswer(created), await world.as(roles)),
+        await postAction(pid, 'unseal', requireEtag(created), await world.as(roles)),
         403,
         'forbidden',
       );
     }
     const revealingEditor = await world.as(['editor', 'secret-reader'], 'bea');
-    const unsealed = await postAction(pid, 'unseal', etagOfAnswer(created), revealingEditor);
+    const unsealed = await postAction(pid, 'unseal', requireEtag(created), revealingEditor);
     assert.deepEqual(
-      [unsealed.status, plain(unsealed).value, plain(unsealed).is_secret],
+      [unsealed.status, toPlainBody(unsealed).value, toPlainBody(unsealed).is_secret],
       [200, { a: [1, 'x'] }, false],
     );
     assert.deepEqual(await fetchHistory(pid), [
       ['create', '*******', false],
       ['update', { a: [1, 'x'] }, false],
     ]);
-    const records = (await auditRecords(world.bus)).filter(
+    const records = (await readAuditRecords(world.bus)).filter(
       (record) => record.auditID === unsealed.headers.get('audit-id'),
     );
     assert.deepEqual(
@@ -114,10 +114,10 @@ describe('converting between plain and secret', () => {
   test('PUT on a secret suggests an alternative that works', async () => {
     const created = await create('rotated', 'old', true);
     const pid = getPid(created);
-    const refused = await put(pid, 'new', etagOfAnswer(created));
+    const refused = await put(pid, 'new', requireEtag(created));
     assertProblem(refused, 409, 'secret_immutable');
-    assert.ok(String(plain(refused).detail).includes(`POST /pillars/${pid}/replace`));
-    const headers = { 'if-match': etagOfAnswer(created) };
+    assert.ok(String(toPlainBody(refused).detail).includes(`POST /pillars/${pid}/replace`));
+    const headers = { 'if-match': requireEtag(created) };
     const replaced = await sendPlain(
       world.admin,
       'POST',
@@ -126,7 +126,7 @@ describe('converting between plain and secret', () => {
       headers,
     );
     assert.equal(replaced.status, 200);
-    assert.equal(plain(await postAction(pid, 'reveal')).value, 'new');
+    assert.equal(toPlainBody(await postAction(pid, 'reveal')).value, 'new');
   });
 
   test('fails without If-Match, with a stale ETag, when repeated, or for a missing pillar', async () => {
@@ -134,25 +134,25 @@ describe('converting between plain and secret', () => {
     const pid = getPid(created);
     assertProblem(await postAction(pid, 'seal'), 428, 'precondition_required');
     assertProblem(await postAction(pid, 'unseal'), 428, 'precondition_required');
-    assertProblem(await postAction(pid, 'unseal', etagOfAnswer(created)), 409, 'conflict');
-    const sealed = await postAction(pid, 'seal', etagOfAnswer(created));
-    assertProblem(await postAction(pid, 'seal', etagOfAnswer(created)), 412, 'precondition_failed');
-    assertProblem(await postAction(pid, 'seal', etagOfAnswer(sealed)), 409, 'conflict');
+    assertProblem(await postAction(pid, 'unseal', requireEtag(created)), 409, 'conflict');
+    const sealed = await postAction(pid, 'seal', requireEtag(created));
+    assertProblem(await postAction(pid, 'seal', requireEtag(created)), 412, 'precondition_failed');
+    assertProblem(await postAction(pid, 'seal', requireEtag(sealed)), 409, 'conflict');
     assertProblem(await postAction('nothing', 'seal', '*'), 404, 'not_found');
-    const rivals = await Promise.all([1, 2, 3].map(() => postAction(pid, 'unseal', etagOfAnswer(sealed))));
+    const rivals = await Promise.all([1, 2, 3].map(() => postAction(pid, 'unseal', requireEtag(sealed))));
     assert.deepEqual(rivals.map(({ status }) => status).sort(), [200, 412, 412]);
     const control = await create('schedule', 1);
     const editor = await world.as(['editor']);
-    assertProblem(await postAction(getPid(control), 'seal', etagOfAnswer(control), editor), 403, 'forbidden');
+    assertProblem(await postAction(getPid(control), 'seal', requireEtag(control), editor), 403, 'forbidden');
   });
 
   test('an admin can purge the history of a deleted pillar', async () => {
     const exposed = 'exposed-and-deleted-03';
     const created = await create('mistake', exposed);
     const pid = getPid(created);
-    await world.admin.send('DELETE', `/pillars/${pid}`, undefined, { 'if-match': etagOfAnswer(created) });
+    await world.admin.send('DELETE', `/pillars/${pid}`, undefined, { 'if-match': requireEtag(created) });
     assert.equal((await create('mistake', exposed, true)).status, 201);
-    assert.ok((await searchFolder(world.dir, [exposed])).traces.length > 0);
+    assert.ok((await scanFolderForSecrets(world.dir, [exposed])).traces.length > 0);
     assertProblem(
       await postAction(pid, 'purge-history', undefined, await world.as(['editor'])),
       403,
@@ -160,13 +160,13 @@ describe('converting between plain and secret', () => {
     );
     const purged = await postAction(pid, 'purge-history');
     assert.equal(purged.status, 204);
-    assert.deepEqual((await searchFolder(world.dir, [exposed])).traces, []);
+    assert.deepEqual((await scanFolderForSecrets(world.dir, [exposed])).traces, []);
     assert.deepEqual(await fetchHistory(pid), [
       ['create', null, true],
       ['delete', null, true],
     ]);
     assertProblem(await postAction('nothing', 'purge-history'), 404, 'not_found');
-    const records = (await auditRecords(world.bus)).filter(
+    const records = (await readAuditRecords(world.bus)).filter(
       (record) => record.auditID === purged.headers.get('audit-id'),
     );
     assert.deepEqual(

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { findTraces, searchFolder } from '../../../test/support/search-traces.ts';
-import { plain, readStream, sendPlain, startWorld } from './support.ts';
+import { findSecretLeaks, scanFolderForSecrets } from '../../../test/support/search-traces.ts';
+import { readStream, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 /** Sends secrets in every way that can go wrong, then searches for them in everything that was written. */
 test('no plaintext secret, token or password is written anywhere', async () => {
-  await using world = await startWorld({ env: { LOG_LEVEL: 'trace' } });
+  await using world = await startApiWorld({ env: { LOG_LEVEL: 'trace' } });
   const { admin } = world;
   const secrets = [
     'Пароль-ж-"кавычки"-0001',
@@ -24,8 +24,8 @@ test('no plaintext secret, token or password is written anywhere', async () => {
   await create({ name: 'a', value: first }, { 'idempotency-key': 'k' });
   assert.equal((await create({ name: 'b', value: { deep: [nested] } })).status, 201);
   assert.equal((await create({ name: 'c', value: second })).status, 201);
-  for (const pid of [plain(created).pid]) {
-    assert.equal(plain(await admin.send('POST', `/pillars/${pid}/reveal`)).value, first);
+  for (const pid of [toPlainBody(created).pid]) {
+    assert.equal(toPlainBody(await admin.send('POST', `/pillars/${pid}/reveal`)).value, first);
     await sendPlain(
       admin,
       'PUT',
@@ -46,7 +46,7 @@ test('no plaintext secret, token or password is written anywhere', async () => {
     headers: { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/json' },
     body: `{"tgt_type":"root","is_secret":true,"name":"e","value":"${refused}`,
   });
-  const master = plain(await admin.send('POST', '/masters', fromPlain({ id: 'm1' }))) as {
+  const master = toPlainBody(await admin.send('POST', '/masters', fromPlain({ id: 'm1' }))) as {
     token: { token: string };
     bridge: { redis_password: string };
   };
@@ -54,17 +54,17 @@ test('no plaintext secret, token or password is written anywhere', async () => {
   const allSecrets = [...secrets, master.token.token, master.bridge.redis_password, viewer.token];
 
   await world.api.kill('SIGTERM');
-  const files = await searchFolder(world.dir, allSecrets);
+  const files = await scanFolderForSecrets(world.dir, allSecrets);
   assert.ok(files.files >= 4, 'the store and the logs were not there');
   assert.deepEqual(files.traces, []);
   // The first admin's token appears only in its own file.
-  const admins = await searchFolder(world.dir, [world.adminToken]);
+  const admins = await scanFolderForSecrets(world.dir, [world.adminToken]);
   assert.deepEqual(admins.traces, [`${path.join(world.dir, 'bootstrap-token')}: secret 0`]);
   for (const stream of ['EVENTS', 'AUDIT']) {
     const messages = await readStream(world.bus, stream);
     assert.ok(messages.length > 0);
     assert.deepEqual(
-      messages.flatMap((message) => findTraces(stream, message.data, [...allSecrets, world.adminToken])),
+      messages.flatMap((message) => findSecretLeaks(stream, message.data, [...allSecrets, world.adminToken])),
       [],
     );
   }

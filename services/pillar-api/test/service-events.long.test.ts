@@ -23,16 +23,16 @@ import { createApiClient } from '@colonnade/embedded';
 import { decodeJwt } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { listRefusals } from '../src/service-events/refusals.ts';
-import { createRoom } from '../src/service-events/room.ts';
+import { listRefusedEvents } from '../src/service-events/refusals.ts';
+import { createStreamCapacity } from '../src/service-events/room.ts';
 import {
   type ApiWorld,
   assertProblem,
-  auditRecords,
-  etagOfAnswer,
-  plain,
+  readAuditRecords,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 const MIB = 1024 * 1024;
@@ -53,7 +53,7 @@ describe('outside services', () => {
   before(async () => {
     const file = path.join((await dir).path, 'policy.yaml');
     await writeFile(file, POLICY);
-    world = await startWorld({
+    world = await startApiWorld({
       env: { DENIALS_PER_MINUTE: '1000', AUDIT_POLICY_FILE: file },
       kmsEnv: { KMS_IDENTITY_AUDIENCES: 'kubernetes' },
     });
@@ -68,15 +68,18 @@ describe('outside services', () => {
   const clientWithToken = (token: string, url = world.api.url) => createApiClient(url, token);
   const register = async (id: string, types: object[]) => {
     const created = await sendPlain(world.admin, 'POST', '/services', { id, types });
-    assert.equal(created.status, 201, JSON.stringify(plain(created)));
+    assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
   };
   const createEnrollment = async (service: string) =>
-    plain(await world.admin.call('POST', `/services/${service}/enrolments`)) as { id: string; token: string };
+    toPlainBody(await world.admin.call('POST', `/services/${service}/enrolments`)) as {
+      id: string;
+      token: string;
+    };
   const enroll = (enrollmentToken: string) =>
     clientWithToken(enrollmentToken).send('POST', '/identity/enrol');
   const createIdentity = async (service = 'shop') => {
     const { id, token: enrollmentToken } = await createEnrollment(service);
-    return { id, token: String(plain(await enroll(enrollmentToken)).token) };
+    return { id, token: String(toPlainBody(await enroll(enrollmentToken)).token) };
   };
   const publish = (token: string, event: object, url = world.api.url) =>
     sendPlain(clientWithToken(token, url), 'POST', '/events', event);
@@ -105,17 +108,17 @@ describe('outside services', () => {
     const responses = await Promise.all([enroll(enrollmentToken), enroll(enrollmentToken)]);
     assert.deepEqual(responses.map(({ status }) => status).sort(), [201, 401]);
     assertProblem(await enroll(enrollmentToken), 401, 'unauthorized');
-    const winner = plain(responses.find(({ status }) => status === 201) ?? assert.fail());
+    const winner = toPlainBody(responses.find(({ status }) => status === 201) ?? assert.fail());
     assert.deepEqual(winner.workload, { kind: 'service', service: 'shop' });
     const claims = decodeJwt(String(winner.token));
     assert.deepEqual([claims.sub, claims.sid], ['service:shop', id]);
     assert.ok(Number(claims.exp) - Number(claims.iat) <= WORKLOAD_LIFETIME_S);
     const renewed = await clientWithToken(String(winner.token)).send('POST', '/identity/renew');
     assert.equal(
-      plain(await clientWithToken(String(plain(renewed).token)).send('GET', '/identity')).sub,
+      toPlainBody(await clientWithToken(String(toPlainBody(renewed).token)).send('GET', '/identity')).sub,
       'service:shop',
     );
-    const serviceView = plain(await world.admin.send('GET', '/services/shop'));
+    const serviceView = toPlainBody(await world.admin.send('GET', '/services/shop'));
     assert.ok((serviceView.enrolment_ids as string[]).includes(id));
   });
 
@@ -123,11 +126,11 @@ describe('outside services', () => {
     const { id: enrollmentId, token } = await createIdentity();
     const event = { id: 'o-1', type: 'order.placed', subject: '/orders/1', data: { total: 42 } };
     const first = await publish(token, event);
-    assert.deepEqual([first.status, plain(first)], [201, { id: 'o-1', duplicate: false }]);
+    assert.deepEqual([first.status, toPlainBody(first)], [201, { id: 'o-1', duplicate: false }]);
     const otherToken = (await createIdentity()).token;
     const retries = await Promise.all([publish(token, event), publish(otherToken, event)]);
     for (const response of retries)
-      assert.deepEqual([response.status, plain(response)], [200, { id: 'o-1', duplicate: true }]);
+      assert.deepEqual([response.status, toPlainBody(response)], [200, { id: 'o-1', duplicate: true }]);
     // The same ID from another service is a different event.
     assert.equal(
       (await publish((await createIdentity('mill')).token, { id: 'o-1', type: 'flour' })).status,
@@ -211,7 +214,7 @@ describe('outside services', () => {
     for (const [event, status, code, field] of cases) {
       const response = await publish(token, event);
       assertProblem(response, status, code, field);
-      assert.ok(!JSON.stringify(plain(response)).includes(CANARY));
+      assert.ok(!JSON.stringify(toPlainBody(response)).includes(CANARY));
       ids.push(response.headers.get('audit-id'));
     }
     assert.equal((await readPublished()).length, before);
@@ -275,7 +278,7 @@ describe('outside services', () => {
     }
     const renew = (body: object) => sendPlain(clientWithToken(token), 'POST', '/identity/renew', body);
     assertProblem(await renew({ minion: 'web-1' }), 403, 'forbidden');
-    const foreign = String(plain(await renew({ audience: 'kubernetes' })).token);
+    const foreign = String(toPlainBody(await renew({ audience: 'kubernetes' })).token);
     assertProblem(await publish(foreign, { id: 'f', type: 'order.paid' }), 401, 'unauthorized');
   });
 
@@ -299,7 +302,7 @@ describe('outside services', () => {
       assertProblem(await clientWithToken(lostIdentity.token).send(method, url), 401, 'unauthorized');
     assertProblem(await enroll(pendingEnrollment.token), 401, 'unauthorized');
     assert.equal((await publish(keptIdentity.token, buildSoldEvent('1'))).status, 201);
-    const fetchEtag = async () => etagOfAnswer(await world.admin.send('GET', '/services/kiosk'));
+    const fetchEtag = async () => requireEtag(await world.admin.send('GET', '/services/kiosk'));
     const changed = await sendPlain(
       world.admin,
       'PUT',
@@ -307,7 +310,7 @@ describe('outside services', () => {
       { types: [] },
       { 'if-match': await fetchEtag() },
     );
-    assert.equal(changed.status, 200, JSON.stringify(plain(changed)));
+    assert.equal(changed.status, 200, JSON.stringify(toPlainBody(changed)));
     assertProblem(await publish(keptIdentity.token, buildSoldEvent('2')), 403, 'forbidden');
     const deleted = await world.admin.send('DELETE', '/services/kiosk', undefined, {
       'if-match': await fetchEtag(),
@@ -325,7 +328,7 @@ describe('outside services', () => {
   });
 
   test('an invalid service is rejected and nothing is created', async () => {
-    const listServices = async () => plain(await world.admin.send('GET', '/services'));
+    const listServices = async () => toPlainBody(await world.admin.send('GET', '/services'));
     const before = await listServices();
     const type = { type: 'a' };
     for (const [body, status, field] of [
@@ -340,8 +343,8 @@ describe('outside services', () => {
       [{ id: 'shop', types: [] }, 409, undefined],
     ] as const) {
       const response = await sendPlain(world.admin, 'POST', '/services', body);
-      assert.equal(response.status, status, JSON.stringify(plain(response)));
-      if (field !== undefined) assert.equal(plain(response).field, field);
+      assert.equal(response.status, status, JSON.stringify(toPlainBody(response)));
+      if (field !== undefined) assert.equal(toPlainBody(response).field, field);
     }
     assertProblem(
       await sendPlain(world.admin, 'PUT', '/services/shop', { types: [] }),
@@ -360,7 +363,8 @@ describe('outside services', () => {
         world.admin.send('POST', '/services/crowd/enrolments'),
       ),
     );
-    const enrollmentIds = plain(await world.admin.send('GET', '/services/crowd')).enrolment_ids as string[];
+    const enrollmentIds = toPlainBody(await world.admin.send('GET', '/services/crowd'))
+      .enrolment_ids as string[];
     assert.equal(enrollmentIds.length, created.filter(({ status }) => status === 201).length);
     while ((await world.admin.send('POST', '/services/crowd/enrolments')).status === 201);
     assertProblem(await world.admin.send('POST', '/services/crowd/enrolments'), 409, 'conflict');
@@ -371,7 +375,7 @@ describe('outside services', () => {
     const [shop, mill] = [(await createIdentity()).token, (await createIdentity('mill')).token];
     const [before, records] = [
       (await readDeadLetters('shop')).length,
-      (await auditRecords(world.bus)).length,
+      (await readAuditRecords(world.bus)).length,
     ];
     const statuses: number[] = [];
     for (let i = 0; i < 5; i += 1) {
@@ -382,10 +386,10 @@ describe('outside services', () => {
     assert.deepEqual(statuses, [403, 403, 403, 429, 429]);
     assert.equal((await readDeadLetters('shop')).length, before + 3);
     // Each admitted request has two records.
-    assert.equal((await auditRecords(world.bus)).length, records + 6);
+    assert.equal((await readAuditRecords(world.bus)).length, records + 6);
     assert.equal((await publish(mill, { id: 'r', type: 'flour' }, url)).status, 201);
     assert.equal((await clientWithToken(shop, url).send('GET', '/identity')).status, 200);
-    const limits = plain(await createApiClient(url, world.adminToken).send('GET', '/limits'));
+    const limits = toPlainBody(await createApiClient(url, world.adminToken).send('GET', '/limits'));
     assert.equal((limits.rates as Record<string, number>).events_per_minute, 3);
   });
 
@@ -394,7 +398,7 @@ describe('outside services', () => {
     const accepted = await publish(token, { id: 'rec', type: 'order.paid', data: CANARY });
     assert.equal(accepted.status, 201);
     const rejected = await publish(token, { id: 'rec', type: 'flour', data: CANARY });
-    const records = await auditRecords(world.bus);
+    const records = await readAuditRecords(world.bus);
     const findRecord = (response: typeof accepted) =>
       records.find(
         ({ auditID, stage }) => auditID === response.headers.get('audit-id') && stage === 'ResponseComplete',
@@ -422,7 +426,7 @@ describe('outside services', () => {
   });
 
   const fetchList = async (url: string) =>
-    plain(await world.admin.call('GET', url)) as {
+    toPlainBody(await world.admin.call('GET', url)) as {
       items: { event: { id: string }; reason?: string }[];
       next_cursor?: string | null;
     };
@@ -486,7 +490,7 @@ describe('outside services', () => {
 
   test('without permission to read refusals, the error says how to get it', async () => {
     const service = { id: 'shop', types: [], enrolmentIds: [], tick: 1 };
-    await assert.rejects(listRefusals(await world.bus.as('hook-runner'), service), { code: 'conflict' });
+    await assert.rejects(listRefusedEvents(await world.bus.as('hook-runner'), service), { code: 'conflict' });
   });
 
   test('without permission to trim, trimming is tried once and the rest of the stream is used', async () => {
@@ -494,7 +498,7 @@ describe('outside services', () => {
     const { token } = await createIdentity();
     await publish(token, { id: 'room', type: 'order.paid' });
     let tries = 0;
-    const capacity = createRoom({
+    const capacity = createStreamCapacity({
       requestBudgetMs: 5000,
       bus: {
         ...apiBus,
@@ -534,7 +538,7 @@ describe('outside services', () => {
     const refused = await publish(token, event);
     assertProblem(refused, 503, 'bus_unavailable');
     assert.ok(refused.headers.get('retry-after'));
-    assert.match(String(plain(refused).detail), /is full for shop: .*provision\.cjs streams/u);
+    assert.match(String(toPlainBody(refused).detail), /is full for shop: .*provision\.cjs streams/u);
     assert.equal(await countCopies(event), 0);
     // The estate's own events and everything else keep working.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };

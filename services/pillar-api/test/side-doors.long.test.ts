@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
-import type { ApiAnswer } from '@colonnade/embedded';
+import type { ApiClientResponse } from '@colonnade/embedded';
 import { isSoakTest } from '../../../test/support/generated-cases.ts';
-import { mongoForTests, storeEnv } from '../../../test/support/mongo.ts';
+import { buildStoreEnv, mongoForTests } from '../../../test/support/mongo.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
-import { exampleSteps, type Step } from './examples.ts';
-import { plain, sendPlain } from './support.ts';
+import { type ExampleStep, listExampleSteps } from './examples.ts';
+import { sendPlain, toPlainBody } from './support.ts';
 
 const REASON = { 'colonnade-reason': 'Testing' };
 const PROTECTION = { collection: null, approvers: ['lead'] };
@@ -39,15 +39,15 @@ describe('under a protection, no operation changes what a minion gets without a 
     headers?: Record<string, string>,
   ): Promise<Row> {
     const response = await sendPlain(examples.stack.api, method, url, body, headers);
-    assert.ok(response.status < 300, `${method} ${url}: ${JSON.stringify(plain(response))}`);
-    return plain(response);
+    assert.ok(response.status < 300, `${method} ${url}: ${JSON.stringify(toPlainBody(response))}`);
+    return toPlainBody(response);
   }
   const fetchItems = async (method: string, url: string, body?: unknown) =>
     (await call(method, url, body)).items as Row[];
 
   before(async () => {
     const mongo = isSoakTest ? resources.use(await mongoForTests()) : undefined;
-    examples = resources.use(await startExampleRunner(mongo && storeEnv(mongo, mongo.freshDatabase())));
+    examples = resources.use(await startExampleRunner(mongo && buildStoreEnv(mongo, mongo.freshDatabase())));
     admin = String((await call('GET', '/whoami')).sub);
     const createToken = async (sub: string, role: string) =>
       String((await call('POST', '/tokens', { sub, roles: [role] })).token);
@@ -85,12 +85,13 @@ describe('under a protection, no operation changes what a minion gets without a 
     };
   }
 
-  const isHeld = (response: ApiAnswer) => response.status === 409 && plain(response).field === 'protection';
+  const isHeld = (response: ApiClientResponse) =>
+    response.status === 409 && toPlainBody(response).field === 'protection';
 
   /**
    * Gets a held write past the protection. Returns undefined if that produces no response from the operation itself.
    */
-  async function passProtection(step: Step): Promise<ApiAnswer | undefined> {
+  async function passProtection(step: ExampleStep): Promise<ApiClientResponse | undefined> {
     const trust = (trusted: string[]) =>
       call(
         'PUT',
@@ -104,9 +105,9 @@ describe('under a protection, no operation changes what a minion gets without a 
     }
     const estate = await readEstate();
     const proposed = await examples.send(step, { query: { propose: 'true' }, headers: REASON });
-    assert.equal(proposed.status, 202, JSON.stringify(plain(proposed)));
+    assert.equal(proposed.status, 202, JSON.stringify(toPlainBody(proposed)));
     assert.deepEqual(await readEstate(), estate);
-    const proposal = `/proposals/${plain(proposed).id}`;
+    const proposal = `/proposals/${toPlainBody(proposed).id}`;
     const { digest, changes } = await call('GET', `${proposal}/effects`);
     assert.notDeepEqual(changes, []);
     if (step.example.keep !== undefined)
@@ -122,13 +123,13 @@ describe('under a protection, no operation changes what a minion gets without a 
       if (waiting) await call('POST', `/proposals/${id}/acknowledge`, undefined, headers);
   }
 
-  for (const step of exampleSteps()) {
+  for (const step of listExampleSteps()) {
     const { name, method } = step.operation;
     if (method === 'GET' && step.example.keep === undefined) continue;
     test(name, async () => {
       if (name.includes('/purge')) await acknowledgeAll();
       const estate = await readEstate();
-      let response: ApiAnswer | undefined = await examples.send(step, { token: tokens.editor });
+      let response: ApiClientResponse | undefined = await examples.send(step, { token: tokens.editor });
       if (response.status >= 400) response = await examples.send(step);
       assert.deepEqual(await readEstate(), estate);
       if (isHeld(response)) {

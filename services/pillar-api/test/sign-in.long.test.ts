@@ -4,7 +4,7 @@ import { hash, randomBytes, randomUUID } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
-import { route } from '@colonnade/bus';
+import { createRoute } from '@colonnade/bus';
 import {
   AUDIT_STREAM,
   BOOTSTRAP_SUB,
@@ -15,15 +15,22 @@ import {
   LIMITS,
   startCall,
 } from '@colonnade/contracts';
-import { type ApiAnswer, createApiClient } from '@colonnade/embedded';
+import { type ApiClientResponse, createApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import type { JWTPayload } from 'jose';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { granter } from '../src/auth/authenticate.ts';
+import { createGrantSigner } from '../src/auth/authenticate.ts';
 import { sweepSignIns } from '../src/identity/sign-ins.ts';
 import { startOidcIssuer } from './oidc-issuer.ts';
-import { assertProblem, auditRecords, plain, readStream, sendPlain, startWorld } from './support.ts';
+import {
+  assertProblem,
+  readAuditRecords,
+  readStream,
+  sendPlain,
+  startApiWorld,
+  toPlainBody,
+} from './support.ts';
 
 const PUBLIC_URL = 'https://pillars.example';
 const VERIFIER = randomBytes(32).toString('base64url');
@@ -58,15 +65,17 @@ await writeFile(
   'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n',
 );
 const env = { SIGN_IN_FILE, AUDIT_POLICY_FILE };
-const world = resources.use(await startWorld({ env: { ...env, DENIALS_PER_MINUTE: '1000' }, kmsEnv: env }));
+const world = resources.use(
+  await startApiWorld({ env: { ...env, DENIALS_PER_MINUTE: '1000' }, kmsEnv: env }),
+);
 const apiBus = await world.bus.as('pillar-api');
 
 type Token = { id: string; token: string; sub: string; created_at: string; expires_at: string };
 const clientWithToken = (token: string) => createApiClient(world.api.url, token);
 const post = (url: string, body: object, token = '') => sendPlain(clientWithToken(token), 'POST', url, body);
-const expectCreated = (response: ApiAnswer) => {
-  assert.equal(response.status, 201, JSON.stringify(plain(response)));
-  return plain(response) as Token;
+const expectCreated = (response: ApiClientResponse) => {
+  assert.equal(response.status, 201, JSON.stringify(toPlainBody(response)));
+  return toPlainBody(response) as Token;
 };
 const signIdToken = (name: string, groups: string[], claims: JWTPayload = {}) =>
   issuer.sign({
@@ -88,7 +97,7 @@ const fetchStatus = async (token: string) => (await clientWithToken(token).send(
 const getLifetimeS = ({ created_at, expires_at }: Token) =>
   (Date.parse(expires_at) - Date.parse(created_at)) / 1000;
 const createSecret = async (name: string) =>
-  plain(
+  toPlainBody(
     await post('/pillars', { tgt_type: 'root', name, value: 'hidden', is_secret: true }, world.adminToken),
   ).pid;
 const [APP_SECRET, DB_SECRET] = [await createSecret('app_key'), await createSecret('db_key')];
@@ -96,18 +105,18 @@ const reveal = (token: string, pid = DB_SECRET) =>
   clientWithToken(token).send('POST', `/pillars/${pid}/reveal`);
 const newKey = () => ({ token_id: randomBytes(16).toString('hex'), grant_key_hex: '0'.repeat(64) });
 const createTokenGranter = ({ token, id, sub }: Pick<Token, 'token' | 'id' | 'sub'>) =>
-  granter({ token, tokenId: id, sub });
+  createGrantSigner({ token, tokenId: id, sub });
 
 describe('a person', () => {
   test('can reveal what their roles allow, and every audit record identifies them', async () => {
     const ann = await signInPerson('ann@example.com', 'app');
     assert.deepEqual([ann.sub, getLifetimeS(ann)], ['ann@example.com', 8 * 3600]);
     const identity = { kind: 'person', issuer: issuer.url, subject: 'id-of-ann@example.com' };
-    assert.deepEqual(plain(await clientWithToken(ann.token).send('GET', '/whoami')).identity, identity);
+    assert.deepEqual(toPlainBody(await clientWithToken(ann.token).send('GET', '/whoami')).identity, identity);
     const revealed = await reveal(ann.token, APP_SECRET);
-    assert.equal(plain(revealed).value, 'hidden');
+    assert.equal(toPlainBody(revealed).value, 'hidden');
     assertProblem(await reveal(ann.token), 403, 'forbidden');
-    const record = (await auditRecords(world.bus)).findLast(
+    const record = (await readAuditRecords(world.bus)).findLast(
       ({ auditID }) => auditID === revealed.headers.get('audit-id'),
     );
     assert.equal(record?.annotations?.['colonnade/identity-subject'], identity.subject);
@@ -129,12 +138,12 @@ describe('a person', () => {
     for (const [claims, pattern] of cases) {
       const response = await redeem(await signIdToken('eve', ['admins'], claims));
       assertProblem(response, 401, 'unauthorized');
-      assert.match(String(plain(response).detail), pattern);
+      assert.match(String(toPlainBody(response).detail), pattern);
     }
     const [header, payload] = (await signIdToken('eve', ['admins'])).split('.');
     const [, , signature] = (await signIdToken('eve', ['staff'])).split('.');
     assert.match(
-      String(plain(await redeem(`${header}.${payload}.${signature}`)).detail),
+      String(toPlainBody(await redeem(`${header}.${payload}.${signature}`)).detail),
       /signature is invalid/u,
     );
   });
@@ -143,7 +152,7 @@ describe('a person', () => {
     const groups = Array.from({ length: 30 }, (_, i) => `/guests-${i}`);
     const response = await redeem(await signIdToken('eve', groups));
     assertProblem(response, 403, 'forbidden');
-    assert.match(String(plain(response).detail), /sent \["\/guests-0",.*\] and 10 more$/u);
+    assert.match(String(toPlainBody(response).detail), /sent \["\/guests-0",.*\] and 10 more$/u);
     const readLog = () => readFile(path.join(world.dir, 'pillar-api-1.log'), 'utf8');
     await waitFor('the log line', async () => /guests-0.*\n/u.test(await readLog()));
     const line = JSON.parse(
@@ -173,8 +182,10 @@ describe('a person', () => {
     };
     assert.equal(issuer.asked.get('/userinfo'), undefined, 'complete ID tokens needed no request');
     const admin = expectCreated(await signInWithUserInfo(gilInfo, { groups: undefined }));
-    assert.equal(plain(await reveal(admin.token)).value, 'hidden');
-    const viewer = plain(await signInWithUserInfo(gilInfo, { email: 'boss', email_verified: undefined }));
+    assert.equal(toPlainBody(await reveal(admin.token)).value, 'hidden');
+    const viewer = toPlainBody(
+      await signInWithUserInfo(gilInfo, { email: 'boss', email_verified: undefined }),
+    );
     assert.deepEqual([viewer.sub, viewer.roles], ['gil', ['viewer']]);
 
     const refusedCases: [object, JWTPayload, number, RegExp][] = [
@@ -192,7 +203,7 @@ describe('a person', () => {
     ];
     for (const [userInfo, claims, status, pattern] of refusedCases) {
       const response = await signInWithUserInfo(userInfo, claims);
-      assert.match(String(plain(response).detail), pattern);
+      assert.match(String(toPlainBody(response).detail), pattern);
       assert.equal(response.status, status);
     }
     issuer.userInfo = { ...gilInfo, sub: 'id-of-boss' };
@@ -211,7 +222,7 @@ describe('a person', () => {
       verifier: VERIFIER,
     });
     assertProblem(response, 401, 'unauthorized');
-    assert.match(String(plain(response).detail), /check "scopes".*The issuer says: No such scope\?$/u);
+    assert.match(String(toPlainBody(response).detail), /check "scopes".*The issuer says: No such scope\?$/u);
     const log = path.join(world.dir, 'pillar-api-1.log');
     await waitFor('the log line', async () => (await readFile(log, 'utf8')).includes('No such scope?'));
   });
@@ -233,13 +244,16 @@ describe('a person', () => {
       );
     }
     assertProblem(await post('/sign-in/device', { code_challenge: NONCE }), 409, 'conflict');
-    assert.deepEqual(plain(await clientWithToken('').send('GET', '/sign-in')).methods, ['browser', 'ci']);
+    assert.deepEqual(toPlainBody(await clientWithToken('').send('GET', '/sign-in')).methods, [
+      'browser',
+      'ci',
+    ]);
   });
 
   test('can sign out without any permission, and the ID token never works again', async () => {
     const idToken = await signIdToken('bob', ['staff']);
     const bob = expectCreated(await redeem(idToken));
-    assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
+    assert.match(String(toPlainBody(await redeem(idToken)).detail), /used already/u);
     const other = await signInPerson('bob', 'staff');
     const foreignSignOut = await createTokenGranter(bob)(kmsDeleteReader, { token_id: other.id });
     await assert.rejects(apiBus.request(kmsDeleteReader, foreignSignOut, startCall(5000)), {
@@ -250,7 +264,7 @@ describe('a person', () => {
     await using store = await openSqliteStore({ path: world.storePath });
     await sweepSignIns(store, { trustedNowMs: Date.now });
     assert.equal(await store.getToken(bob.id), undefined);
-    assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
+    assert.match(String(toPlainBody(await redeem(idToken)).detail), /used already/u);
   });
 
   test('loses all sign-ins when revoked, including in crypto-kms', async () => {
@@ -281,7 +295,7 @@ describe('a person', () => {
     const grandchild = expectCreated(
       await post('/tokens', { sub: 'token/next', roles: ['viewer'] }, child.token),
     );
-    const { identity, made_by } = plain(await clientWithToken(grandchild.token).send('GET', '/whoami'));
+    const { identity, made_by } = toPlainBody(await clientWithToken(grandchild.token).send('GET', '/whoami'));
     assert.deepEqual(
       [identity, made_by],
       [undefined, { kind: 'person', issuer: issuer.url, subject: 'id-of-ed' }],
@@ -296,7 +310,7 @@ describe('a job', () => {
     expectCreated(await post('/sign-in', { ci: 'gitlab', token }));
     const secondSignIn = expectCreated(await post('/sign-in', { ci: 'gitlab', token }));
     assert.deepEqual(
-      [secondSignIn.sub, getLifetimeS(secondSignIn), plain(await reveal(secondSignIn.token)).value],
+      [secondSignIn.sub, getLifetimeS(secondSignIn), toPlainBody(await reveal(secondSignIn.token)).value],
       ['ci/gitlab', 900, 'hidden'],
     );
     for (const change of [
@@ -314,7 +328,7 @@ describe('a job', () => {
 
   test('without a role can only call whoami and sign out', async () => {
     const client = clientWithToken(expectCreated(await signInJob('github', GITHUB)).token);
-    const { identity, permissions } = plain(await client.send('GET', '/whoami'));
+    const { identity, permissions } = toPlainBody(await client.send('GET', '/whoami'));
     assert.deepEqual(
       [identity, permissions],
       [{ kind: 'ci', issuer: platform.url, subject: 'pipeline' }, ['self:read']],
@@ -392,7 +406,7 @@ describe("the console's cookie", () => {
     const traded = { token, id: token.split('_')[1] ?? '', sub: 'token/pasted' };
     assert.notEqual(traded.id, pasted.id);
     assert.equal(await revealWith({ ...page, cookie }), 200);
-    assert.ok(!JSON.stringify(plain(await world.admin.send('GET', '/tokens'))).includes(traded.id));
+    assert.ok(!JSON.stringify(toPlainBody(await world.admin.send('GET', '/tokens'))).includes(traded.id));
     for (const file of [world.storePath, `${world.storePath}-wal`])
       assert.ok(!(await readFile(file)).includes(token));
     const prolong = async () =>
@@ -450,11 +464,11 @@ test('a forged response from crypto-kms grants no role', async () => {
   await world.kms.kill('SIGTERM');
   const forger = await world.bus.as('crypto-kms');
   const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' } as const;
-  await using _serving = await forger.serve(service, [route(kmsSignIn, async () => ({}))]);
+  await using _serving = await forger.serve(service, [createRoute(kmsSignIn, async () => ({}))]);
   assertProblem(await redeem(await signIdToken('eve', ['guests'])), 403, 'forbidden');
   assertProblem(await signInJob('gitlab', GITHUB), 401, 'unauthorized');
   const eve = await signInPerson('eve', 'staff');
-  assert.deepEqual(plain(await clientWithToken(eve.token).send('GET', '/whoami')).roles, ['viewer']);
+  assert.deepEqual(toPlainBody(await clientWithToken(eve.token).send('GET', '/whoami')).roles, ['viewer']);
 });
 
 test('sign-in requests are rate-limited per address', async () => {

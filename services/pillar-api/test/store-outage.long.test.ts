@@ -5,7 +5,7 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, assertProblem, sendPlain, startApiWorld, toPlainBody } from './support.ts';
 
 const FILE_SUFFIXES = ['', '-wal', '-shm'];
 
@@ -24,7 +24,7 @@ describe('when the store is unavailable, requests return 503, nothing is lost, a
       execFileSync('/bin/mount', ['-t', 'tmpfs', '-o', 'size=3m', 'tmpfs', folder], { stdio: 'ignore' });
       isMounted = true;
     } catch {}
-    world = await startWorld({ env: { STORE_PATH: path.join(folder, 'estate.sqlite') } });
+    world = await startApiWorld({ env: { STORE_PATH: path.join(folder, 'estate.sqlite') } });
   });
   after(async () => {
     await world[Symbol.asyncDispose]();
@@ -34,13 +34,13 @@ describe('when the store is unavailable, requests return 503, nothing is lost, a
 
   const create = async (name: string, value: string) => {
     const response = await sendPlain(world.admin, 'POST', '/pillars', { tgt_type: 'root', name, value });
-    if (response.status === 201) acked.set(String(plain(response).pid), value);
+    if (response.status === 201) acked.set(String(toPlainBody(response).pid), value);
     return response;
   };
   const fetchReadyStatus = async () => (await fetch(new URL('/readyz', world.api.url))).status;
   const assertNothingLost = async () => {
     for (const [pid, value] of acked)
-      assert.equal(plain(await world.admin.send('GET', `/pillars/${pid}`)).value, value);
+      assert.equal(toPlainBody(await world.admin.send('GET', `/pillars/${pid}`)).value, value);
   };
 
   test('the file disappears and comes back', async () => {

@@ -4,14 +4,14 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { AUDIT_STREAM, type AuditEvent, auditSubject, decodeAuditMessage } from '@colonnade/contracts';
 import {
-  type ApiAnswer,
   type ApiClient,
+  type ApiClientResponse,
   createApiClient,
   type ServiceProcess,
   startService,
 } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { programOf } from '../../../test/support/bundles.ts';
+import { getProgramPath } from '../../../test/support/bundles.ts';
 import {
   type NatsConnection,
   type RealBus,
@@ -41,7 +41,7 @@ export type ApiWorld = AsyncDisposable & {
   scoped(scopedRoles: readonly object[], sub?: string): Promise<ApiClient>;
 };
 
-export async function startWorld(
+export async function startApiWorld(
   options: {
     env?: Readonly<Record<string, string>>;
     kmsEnv?: Readonly<Record<string, string>>;
@@ -76,7 +76,10 @@ export async function startWorld(
   );
   let apiCount = 0;
   const apiProcesses = stack.use(new AsyncDisposableStack());
-  const startApi = async (env: Readonly<Record<string, string>> = {}, main = programOf('pillar-api')) => {
+  const startApi = async (
+    env: Readonly<Record<string, string>> = {},
+    main = getProgramPath('pillar-api'),
+  ) => {
     apiCount += 1;
     const process = await start({
       name: 'pillar-api',
@@ -102,7 +105,7 @@ export async function startWorld(
   const admin = createApiClient(api.url, adminToken);
   const createToken: ApiWorld['tokenOf'] = async (roles, sub = roles.join('-')) => {
     const response = await admin.call('POST', '/tokens', fromPlain({ sub, roles: [...roles] }));
-    return plain(response) as { id: string; token: string };
+    return toPlainBody(response) as { id: string; token: string };
   };
   const resources = stack.move();
   return {
@@ -117,7 +120,7 @@ export async function startWorld(
     tokenOf: createToken,
     scoped: async (scopedRoles, sub = 'scoped') => {
       const body = fromPlain({ sub, scoped_roles: [...scopedRoles] });
-      const { token } = plain(await admin.call('POST', '/tokens', body)) as { token: string };
+      const { token } = toPlainBody(await admin.call('POST', '/tokens', body)) as { token: string };
       return createApiClient(api.url, token);
     },
     as: async (roles, sub) => createApiClient(api.url, (await createToken(roles, sub)).token),
@@ -125,7 +128,7 @@ export async function startWorld(
   };
 }
 
-export function plain(response: ApiAnswer): Record<string, unknown> {
+export function toPlainBody(response: ApiClientResponse): Record<string, unknown> {
   return toPlain(response.value ?? null) as Record<string, unknown>;
 }
 
@@ -135,13 +138,18 @@ export function sendPlain(
   url: string,
   body?: unknown,
   headers?: Record<string, string>,
-): Promise<ApiAnswer> {
+): Promise<ApiClientResponse> {
   return client.send(method, url, body === undefined ? undefined : fromPlain(body), headers);
 }
 
 /** Asserts an RFC 9457 problem response with this status and code. */
-export function assertProblem(response: ApiAnswer, status: number, code: string, field?: string): void {
-  const problem = plain(response);
+export function assertProblem(
+  response: ApiClientResponse,
+  status: number,
+  code: string,
+  field?: string,
+): void {
+  const problem = toPlainBody(response);
   assert.deepEqual([response.status, problem.code], [status, code], JSON.stringify(problem));
   assert.match(response.headers.get('content-type') ?? '', /^application\/problem\+json/u);
   assert.equal(problem.status, status);
@@ -151,7 +159,7 @@ export function assertProblem(response: ApiAnswer, status: number, code: string,
   if (field !== undefined) assert.equal(problem.field, field, JSON.stringify(problem));
 }
 
-export function etagOfAnswer(response: ApiAnswer): string {
+export function requireEtag(response: ApiClientResponse): string {
   const etag = response.headers.get('etag');
   assert.ok(etag !== null, `no ETag in an answer with status ${response.status}`);
   return etag;
@@ -187,7 +195,7 @@ export async function readStream(bus: RealBus, stream: string): Promise<readonly
 }
 
 /** Returns the audit records that pillar-api has stored so far. */
-export async function auditRecords(bus: RealBus): Promise<AuditEvent[]> {
+export async function readAuditRecords(bus: RealBus): Promise<AuditEvent[]> {
   const messages = await readStream(bus, AUDIT_STREAM);
   return messages
     .filter((message) => message.subject === auditSubject('pillar-api'))

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { EVENTS_STREAM, TASK_STATES_STREAM } from '@colonnade/contracts';
-import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
+import type { ApiClient, ApiClientResponse } from '@colonnade/embedded';
 import { readStreamInfo } from '../../../test/faults/checks/streams.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
   assertProblem,
-  auditRecords,
-  etagOfAnswer,
-  plain,
+  readAuditRecords,
   readStream,
+  requireEtag,
   sendPlain,
-  startWorld,
+  startApiWorld,
+  toPlainBody,
 } from './support.ts';
 
 const SECRET = 'correct horse battery staple';
@@ -34,14 +34,14 @@ describe('templates and tasks over HTTP', () => {
   let world: ApiWorld;
   let ann: ApiClient;
   before(async () => {
-    world = await startWorld();
+    world = await startApiWorld();
     ann = await world.as(['editor', 'secret-reader'], 'ann');
     await sendPlain(world.admin, 'POST', '/masters', { id: 'm1' });
     const ifNoneMatch = { 'if-none-match': '*' };
     await sendPlain(world.admin, 'POST', '/collections', { id: 'web', name: 'web' });
     await sendPlain(world.admin, 'PUT', '/masters/m1/minions/web-1', { collections: ['web'] }, ifNoneMatch);
     const created = await createTemplate('deploy');
-    assert.equal(created.status, 201, JSON.stringify(plain(created)));
+    assert.equal(created.status, 201, JSON.stringify(toPlainBody(created)));
   });
   after(() => world[Symbol.asyncDispose]());
 
@@ -56,13 +56,13 @@ describe('templates and tasks over HTTP', () => {
       headers,
     );
   const fetchForTarget = async (query: string): Promise<NamedPillar[]> =>
-    plain(await ann.send('GET', `/pillars/for-target?${query}`)).items as NamedPillar[];
-  const reveal = async (pid: string) => plain(await ann.send('POST', `/pillars/${pid}/reveal`)).value;
+    toPlainBody(await ann.send('GET', `/pillars/for-target?${query}`)).items as NamedPillar[];
+  const reveal = async (pid: string) => toPlainBody(await ann.send('POST', `/pillars/${pid}/reveal`)).value;
   const fetchWithDefaults = async (id: string, client = ann) =>
-    plain(await client.send('GET', `/tasks/template/${id}/with-defaults`));
-  const expectStatus = (response: ApiAnswer, status: number) => {
-    assert.equal(response.status, status, JSON.stringify(plain(response)));
-    return plain(response);
+    toPlainBody(await client.send('GET', `/tasks/template/${id}/with-defaults`));
+  const expectStatus = (response: ApiClientResponse, status: number) => {
+    assert.equal(response.status, status, JSON.stringify(toPlainBody(response)));
+    return toPlainBody(response);
   };
 
   test('writes that change no task add no heartbeats beyond the one per second', async () => {
@@ -79,7 +79,7 @@ describe('templates and tasks over HTTP', () => {
 
   test('a template can be created, read and updated with its ETag, and is rejected if its schema is invalid', async () => {
     const created = await createTemplate('edit', { type: 'object' });
-    const etag = etagOfAnswer(created);
+    const etag = requireEtag(created);
     assert.equal(created.headers.get('location'), '/tasks/templates/edit');
     assertProblem(await createTemplate('edit'), 409, 'already_exists');
     assertProblem(await createTemplate('bad', { type: 'int' }), 422, 'unprocessable', 'schema');
@@ -97,14 +97,14 @@ describe('templates and tasks over HTTP', () => {
     const changed = await put({ 'if-match': etag });
     assert.deepEqual(expectStatus(changed, 200).schema, change.schema);
     assertProblem(await put({ 'if-match': etag }), 412, 'precondition_failed');
-    assert.deepEqual(plain(await ann.send('GET', '/tasks/templates/edit')), plain(changed));
-    const templates = plain(await ann.send('GET', '/tasks/templates')).items as { id: string }[];
+    assert.deepEqual(toPlainBody(await ann.send('GET', '/tasks/templates/edit')), toPlainBody(changed));
+    const templates = toPlainBody(await ann.send('GET', '/tasks/templates')).items as { id: string }[];
     assert.deepEqual(
       templates.map(({ id }) => id),
       ['deploy', 'edit'],
     );
     const deleted = await ann.send('DELETE', '/tasks/templates/edit', undefined, {
-      'if-match': etagOfAnswer(changed),
+      'if-match': requireEtag(changed),
     });
     assert.equal(deleted.status, 204);
   });
@@ -164,9 +164,9 @@ describe('templates and tasks over HTTP', () => {
     }
     const fetched = await ann.send('GET', '/tasks/templates/wide');
     const deleted = await ann.send('DELETE', '/tasks/templates/wide', undefined, {
-      'if-match': etagOfAnswer(fetched),
+      'if-match': requireEtag(fetched),
     });
-    assert.equal(deleted.status, 204, JSON.stringify(plain(deleted)));
+    assert.equal(deleted.status, 204, JSON.stringify(toPlainBody(deleted)));
     for (const user of ['u1', 'u2', 'u3'])
       assert.deepEqual(await fetchForTarget(`tgt_type=task_tpl&tgt_id=wide&user_sub=${user}`), []);
   });
@@ -189,7 +189,7 @@ describe('templates and tasks over HTTP', () => {
     );
     await saveAndListValues({ pillars: [{ ...secret, value: 'another one' }] });
     const [second] = (
-      plain(await ann.send('GET', '/tasks/template/own/defaults')).items as NamedPillar[]
+      toPlainBody(await ann.send('GET', '/tasks/template/own/defaults')).items as NamedPillar[]
     ).filter(({ name }) => name === 's');
     assert.notEqual(second?.pid, first?.pid);
     assert.equal(await reveal(second?.pid ?? ''), 'another one');
@@ -200,13 +200,14 @@ describe('templates and tasks over HTTP', () => {
     const nested = [{ name: 'a', value: { $enc: {} }, is_secret: true }];
     assertProblem(await put({ pillars: nested }), 422, 'value_invalid');
     const before = await ann.send('GET', '/tasks/templates/own');
-    const ifMatch = { 'if-match': etagOfAnswer(before) };
+    const ifMatch = { 'if-match': requireEtag(before) };
     assert.equal((await ann.send('DELETE', '/tasks/templates/own', undefined, ifMatch)).status, 204);
     assert.deepEqual(await fetchForTarget('tgt_type=task_tpl&tgt_id=own&user_sub=ann'), []);
   });
 
   test('a rejected request creates nothing and never echoes a secret', async () => {
-    const count = async () => (plain(await ann.send('GET', '/tasks?limit=500')).items as unknown[]).length;
+    const count = async () =>
+      (toPlainBody(await ann.send('GET', '/tasks?limit=500')).items as unknown[]).length;
     const before = await count();
     const defaults = await fetchForTarget('tgt_type=task_tpl&tgt_id=deploy&user_sub=ann');
     const version = { name: 'version', value: '1' };
@@ -226,7 +227,7 @@ describe('templates and tasks over HTTP', () => {
     for (const [body, field] of cases) {
       const response = await createTask(body);
       assertProblem(response, 422, 'unprocessable', field);
-      assert.ok(!JSON.stringify(plain(response)).includes('hunter2'));
+      assert.ok(!JSON.stringify(toPlainBody(response)).includes('hunter2'));
     }
     const unknownMinionTask = { pillars: [version], minions: [{ master: 'm1', minion_id: 'nope' }] };
     assertProblem(await createTask(unknownMinionTask), 422, 'unknown_minion');
@@ -260,8 +261,8 @@ describe('templates and tasks over HTTP', () => {
     const replay = await createTask({ pillars, collections: ['web'] }, ann, key);
     // Everything but the identity is replayed. Tokens are not stored, so a repeated request gets a new token for the
     // same task.
-    const { identity: first, ...kept } = plain(created);
-    const { identity: second, ...again } = plain(replay);
+    const { identity: first, ...kept } = toPlainBody(created);
+    const { identity: second, ...again } = toPlainBody(replay);
     assert.deepEqual([replay.headers.get('idempotent-replayed'), again], ['true', kept]);
     assert.ok(first !== null && second !== null);
     const setState = (nextState: string, headers?: Record<string, string>) =>
@@ -269,12 +270,8 @@ describe('templates and tasks over HTTP', () => {
     const added = { tgt_type: 'task', tgt_id: id, name: 'late', value: 1 };
     assert.equal(expectStatus(await sendPlain(ann, 'POST', '/pillars', added), 201).pillarenv, `task:${id}`);
     assert.equal(expectStatus(await setState('running'), 200).live, true);
-    assertProblem(
-      await setState('failed', { 'if-match': etagOfAnswer(created) }),
-      412,
-      'precondition_failed',
-    );
-    const running = plain(await ann.send('GET', '/tasks?state=running&tpl_id=deploy')).items as {
+    assertProblem(await setState('failed', { 'if-match': requireEtag(created) }), 412, 'precondition_failed');
+    const running = toPlainBody(await ann.send('GET', '/tasks?state=running&tpl_id=deploy')).items as {
       id: string;
     }[];
     assert.deepEqual(
@@ -282,13 +279,13 @@ describe('templates and tasks over HTTP', () => {
       [id],
     );
     const early = await ann.send('GET', `/tasks/${id}`);
-    const ifMatch = { 'if-match': etagOfAnswer(early) };
+    const ifMatch = { 'if-match': requireEtag(early) };
     assertProblem(await ann.send('DELETE', `/tasks/${id}`, undefined, ifMatch), 409, 'conflict');
     const ended = await setState('succeeded', ifMatch);
     assert.equal(expectStatus(ended, 200).live, false);
     assertProblem(await setState('running'), 409, 'conflict');
     assertProblem(await sendPlain(ann, 'POST', '/pillars', { ...added, name: 'later' }), 409, 'conflict');
-    const deleted = await ann.send('DELETE', `/tasks/${id}`, undefined, { 'if-match': etagOfAnswer(ended) });
+    const deleted = await ann.send('DELETE', `/tasks/${id}`, undefined, { 'if-match': requireEtag(ended) });
     assert.equal(deleted.status, 204);
     assert.deepEqual(await fetchForTarget(`tgt_type=task&tgt_id=${id}`), []);
     const expectedTypes = ['task.created', 'task.state_changed', 'task.deleted', 'template.created'];
@@ -299,7 +296,7 @@ describe('templates and tasks over HTTP', () => {
     // These events are queued behind the 1,200 events of the template "wide".
     await waitFor('events', arePublished, { limitMs: 180_000 });
     const published = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => data.toString());
-    const recorded = JSON.stringify(await auditRecords(world.bus), (_, value) =>
+    const recorded = JSON.stringify(await readAuditRecords(world.bus), (_, value) =>
       typeof value === 'bigint' ? String(value) : value,
     );
     assert.ok(published.join().includes('"tpl_id":"deploy"') && recorded.includes('/tasks'));

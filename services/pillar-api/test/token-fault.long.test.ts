@@ -4,13 +4,13 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type ApiWorld, assertProblem, sendPlain, startWorld } from './support.ts';
+import { type ApiWorld, assertProblem, sendPlain, startApiWorld } from './support.ts';
 
 describe('an API token that the store fails to save', () => {
   let world: ApiWorld;
 
   before(async () => {
-    world = await startWorld();
+    world = await startApiWorld();
   });
   after(() => world[Symbol.asyncDispose]());
 

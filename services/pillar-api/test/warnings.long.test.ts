@@ -4,8 +4,8 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, describe, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
-import { ANY, createToken, NEW, ok, type Row, type User } from './reviewers.ts';
-import { startWorld } from './support.ts';
+import { type ApiUser, createToken, IF_ABSENT, IF_MATCH_ANY, type JsonRow, sendOk } from './reviewers.ts';
+import { startApiWorld } from './support.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -13,17 +13,17 @@ const SIGN_IN_FILE = path.join(resources.use(await tempDir('warnings')).path, 's
 const roles = [{ role: 'secret-reader', collections: ['lab-old'] }];
 const ci = [{ name: 'deploy', issuer: 'https://ci.example', claims: { sub: 'deploy' }, roles }];
 await writeFile(SIGN_IN_FILE, JSON.stringify({ url: 'https://colonnade.example', ci }));
-const world = resources.use(await startWorld({ env: { SIGN_IN_FILE, REQUEST_BUDGET_MS: '30000' } }));
-const admin: User = { url: world.api.url, token: world.adminToken };
+const world = resources.use(await startApiWorld({ env: { SIGN_IN_FILE, REQUEST_BUDGET_MS: '30000' } }));
+const admin: ApiUser = { url: world.api.url, token: world.adminToken };
 const editor = await createToken(admin, 'editor', 'editor');
 
-await ok(admin, 'PUT /review', { enabled: true });
-await ok(admin, 'POST /masters', { id: 'east' });
-for (const id of ['linux', 'db', 'lab', 'ruled']) await ok(admin, 'POST /collections', { id, name: id });
+await sendOk(admin, 'PUT /review', { enabled: true });
+await sendOk(admin, 'POST /masters', { id: 'east' });
+for (const id of ['linux', 'db', 'lab', 'ruled']) await sendOk(admin, 'POST /collections', { id, name: id });
 for (const id of ['db-1', 'db-2']) {
-  await ok(admin, `PUT /masters/east/minions/${id}`, { collections: ['linux', 'db'] }, NEW);
+  await sendOk(admin, `PUT /masters/east/minions/${id}`, { collections: ['linux', 'db'] }, IF_ABSENT);
   const facts = { os: { version: '12' }, properties: { grains: { cpus: 2, rack: '4' } } };
-  await ok(admin, 'POST /inventories', { master: 'east', minion_id: id, ...facts });
+  await sendOk(admin, 'POST /inventories', { master: 'east', minion_id: id, ...facts });
 }
 
 const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
@@ -31,12 +31,16 @@ const DB_1 = { tgt_type: 'minion', master: 'east', minion_id: 'db-1' };
 const SSHD = { port: 22, root: false };
 
 function listDetails(warnings: unknown = []): string[] {
-  return (warnings as (string | Row)[]).map((warning) =>
+  return (warnings as (string | JsonRow)[]).map((warning) =>
     typeof warning === 'string' ? warning : String(warning.detail),
   );
 }
 
-async function upload({ url, token }: User, route: string, records?: readonly object[]): Promise<Row[]> {
+async function upload(
+  { url, token }: ApiUser,
+  route: string,
+  records?: readonly object[],
+): Promise<JsonRow[]> {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/x-ndjson' };
   const body = records?.map((record) => JSON.stringify(record)).join('\n');
   const response = await fetch(new URL(route, url), { headers, ...(body && { method: 'POST', body }) });
@@ -55,8 +59,8 @@ async function fetchImportWarnings(...records: object[]): Promise<string[]> {
 }
 
 async function fetchPlanWarnings(
-  user: User,
-  edit: (records: Row[]) => Row[],
+  user: ApiUser,
+  edit: (records: JsonRow[]) => JsonRow[],
   overrides = {},
 ): Promise<string[]> {
   const [pulled, ...stored] = await upload(user, '/estate-files');
@@ -64,17 +68,20 @@ async function fetchPlanWarnings(
   const head = { kind: 'head', records: records.length, seen: pulled?.seen, ...overrides };
   const [plan] = await upload(user, '/estate-files/plan', [head, ...records]);
   assert.deepEqual(plan?.problems, []);
-  return listDetails((plan?.outcome as Row | undefined)?.warnings);
+  return listDetails((plan?.outcome as JsonRow | undefined)?.warnings);
 }
 
 async function fetchProposalWarnings(request: string, body: object, headers = {}): Promise<string[]> {
-  const { id } = await ok(editor, `${request}?propose=true`, body, headers);
-  return listDetails(((await ok(editor, `GET /proposals/${id}/effects`)).outcome as Row).warnings);
+  const { id } = await sendOk(editor, `${request}?propose=true`, body, headers);
+  return listDetails(((await sendOk(editor, `GET /proposals/${id}/effects`)).outcome as JsonRow).warnings);
 }
 
 async function write(request: string, body: object, { prefer = 'outcome', user = editor } = {}) {
-  const response = await ok(user, request, body, { prefer, ...(request.startsWith('PUT') && ANY) });
-  const outcome = response.outcome as Row;
+  const response = await sendOk(user, request, body, {
+    prefer,
+    ...(request.startsWith('PUT') && IF_MATCH_ANY),
+  });
+  const outcome = response.outcome as JsonRow;
   return { pid: response.pid, affected: outcome.affected, warnings: listDetails(outcome.warnings) };
 }
 
@@ -135,7 +142,7 @@ describe('a mapping that hides another', () => {
 
 describe('a doubtful rule', () => {
   const preview = async (rule: object) =>
-    listDetails((await ok(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings).join('\n');
+    listDetails((await sendOk(editor, 'POST /collections/ruled/rule/preview', { rule })).warnings).join('\n');
 
   test('compares text with a number, or tests a field that no inventory has', async () => {
     const [cpus, rack] = ['properties.grains.cpus', 'properties.grains.rack'];
@@ -157,7 +164,7 @@ describe('a doubtful rule', () => {
 
   test('has a subnet for a pattern, which its reviewer is told too', async () => {
     const rule = { field: 'minion_id', op: 'glob', pattern: '10.1.0.0/22' };
-    const warnings = await fetchProposalWarnings('PUT /collections/ruled/rule', rule, ANY);
+    const warnings = await fetchProposalWarnings('PUT /collections/ruled/rule', rule, IF_MATCH_ANY);
     assert.match(String(warnings), /^in the rule of ruled, the pattern for minion_id looks like a subnet/u);
     assert.deepEqual(warnings, [await preview(rule)]);
     assert.equal(
@@ -175,17 +182,25 @@ describe('a doubtful rule', () => {
     const facts = { properties: { grains: { num_cpus: 4 } } };
     assert.deepEqual(await fetchImportWarnings(collection), [warning]);
     assert.deepEqual(await fetchImportWarnings(collection, { ...inventory, facts }), []);
-    const edit = (records: Row[]) => records.map((record) => (record.id === 'ruled' ? collection : record));
+    const edit = (records: JsonRow[]) =>
+      records.map((record) => (record.id === 'ruled' ? collection : record));
     assert.deepEqual(await fetchPlanWarnings(editor, edit), [warning]);
-    assert.deepEqual(await fetchProposalWarnings('PUT /collections/ruled/rule', rule, ANY), [warning]);
-    assert.deepEqual((await ok(editor, 'PUT /collections/ruled/rule', rule, ANY)).warnings, [warning]);
+    assert.deepEqual(await fetchProposalWarnings('PUT /collections/ruled/rule', rule, IF_MATCH_ANY), [
+      warning,
+    ]);
+    assert.deepEqual((await sendOk(editor, 'PUT /collections/ruled/rule', rule, IF_MATCH_ANY)).warnings, [
+      warning,
+    ]);
     const longer = { all: [rule, { field: 'os.version', op: 'exists' }] };
-    assert.equal((await ok(editor, 'PUT /collections/ruled/rule', longer, ANY)).warnings, undefined);
+    assert.equal(
+      (await sendOk(editor, 'PUT /collections/ruled/rule', longer, IF_MATCH_ANY)).warnings,
+      undefined,
+    );
   });
 });
 
 test("a collection's rename names the scopes that it changes, but only to those who may list tokens", async () => {
-  const rename = (user: User, from: string, to: string) =>
+  const rename = (user: ApiUser, from: string, to: string) =>
     fetchPlanWarnings(
       user,
       (records) => JSON.parse(JSON.stringify(records).replaceAll(`"${from}"`, `"${to}"`)),
@@ -211,7 +226,7 @@ test("a collection's rename names the scopes that it changes, but only to those 
 
 test('a plan names a moved entry whose destination is mistyped', async () => {
   const secret = { '!secret': 'from the vendor' };
-  await ok(admin, 'POST /pillars', { ...inCollection('db'), name: 'old_key', outline: secret });
+  await sendOk(admin, 'POST /pillars', { ...inCollection('db'), name: 'old_key', outline: secret });
   const [pulled, ...stored] = await upload(admin, '/estate-files');
   const records = stored.map((record) =>
     record.name === 'old_key' ? { ...record, name: 'vendor' } : record,

@@ -3,8 +3,8 @@ import { describe, test } from 'node:test';
 import { ColonnadeError, minionEnv, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { createCollectionTree } from '@colonnade/merge';
-import { markerOf } from '@colonnade/value/outline';
-import { answerMerge, type MergeDeps } from './answer-merge.ts';
+import { createMarker } from '@colonnade/value/outline';
+import { handleMerge, type MergeDeps } from './answer-merge.ts';
 import type { CachedView } from './estate-view.ts';
 
 const request = { token: 't', master: 'm1', minionId: 'web-1', pillarenv: 'auto', receivedAtMs: 0 };
@@ -57,7 +57,7 @@ function startMerge(overrides: Partial<MergeDeps> = {}, inventory?: string) {
   // The test may reject this promise before anything awaits it.
   stored.promise.catch(() => {});
   let isAnswered = false;
-  const answer = answerMerge({ ...request, inventory }, { ...deps, ...overrides }, startCall(60_000));
+  const answer = handleMerge({ ...request, inventory }, { ...deps, ...overrides }, startCall(60_000));
   answer.then(
     () => (isAnswered = true),
     () => (isAnswered = true),
@@ -128,7 +128,7 @@ describe('the audit record of a merge', () => {
 });
 
 test("a master is told why pillar-api did not generate a minion's own values", async () => {
-  const value = markerOf('!generate', { type: 'password', per: 'minion', state: { id: 'a'.repeat(12) } });
+  const value = createMarker('!generate', { type: 'password', per: 'minion', state: { id: 'a'.repeat(12) } });
   const recipe = { ...secret, value: { $enc: {}, $outline: JSON.stringify({ hidden: false, value }) } };
   const viewWithoutValue: CachedView = {
     ...view,

@@ -1,6 +1,6 @@
 import type { MergeRecord } from '@colonnade/audit';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type ErrorCode,
   type estateRegisterMinion,
@@ -8,24 +8,24 @@ import {
 } from '@colonnade/contracts';
 import type { EstateView } from '@colonnade/merge';
 import {
+  buildMinionFacts,
   buildPillar,
-  factsOf,
-  layeredKeys,
-  neededKeys,
+  type MergePlan,
   type PillarenvPolicy,
-  type Plan,
   planMerge,
+  selectNeededKeys,
+  toLayeredKeys,
   withPolicies,
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
-import { type CachedView, storedBytes } from './estate-view.ts';
-import { type AskGenerate, planWithGenerated } from './lacking-values.ts';
-import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
+import { type CachedView, estimateMergeBytes } from './estate-view.ts';
+import { planWithGenerated, type RequestGeneratedValues } from './lacking-values.ts';
+import { decryptSecrets, listSecretRecords, type RequestDecryption } from './open-secrets.ts';
 import { readGrains } from './read-grains.ts';
-import { type AskAccepted, acceptedKeys, servesGeneration } from './serve-generation.ts';
+import { type FetchAcceptedPillar, fetchAcceptedKeys, shouldServeGeneration } from './serve-generation.ts';
 import type { VerifyToken } from './verify-token.ts';
 
 export type MergeRequest = {
@@ -40,7 +40,7 @@ export type MergeRequest = {
   /** When this merger received the request, in milliseconds since the epoch. Used in the audit record. */
   receivedAtMs: number;
 };
-export type MergeAnswer = {
+export type MergeResult = {
   clock: number;
   pillar: { readonly [name: string]: Value };
   /** The names of the values that contain markers for numeric keys, bytes or large integers. */
@@ -55,11 +55,11 @@ export type MergeDeps = {
   estate: Pick<EstateCache, 'read'>;
   verifyToken: VerifyToken;
   openFromBundles: OpenFromBundles;
-  askKms: AskKms;
-  askAccepted: AskAccepted;
-  askGenerate: AskGenerate;
+  askKms: RequestDecryption;
+  askAccepted: FetchAcceptedPillar;
+  askGenerate: RequestGeneratedValues;
   /** Asks pillar-api to register an unknown minion, or just to report which collections it would join. */
-  registerMinion: (request: NewMinion, call: Call) => Promise<RegistrationReply>;
+  registerMinion: (request: NewMinion, call: CallContext) => Promise<RegistrationReply>;
   policy: PillarenvPolicy;
   beginRecord: (request: MergeRequest) => MergeRecord;
   /** Waits until there is room for a merge of about this size. */
@@ -68,7 +68,7 @@ export type MergeDeps = {
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
 type RegistrationReply = z.output<typeof estateRegisterMinion.response>;
-type MergedPlan = Extract<Plan, { kind: 'merged' }> & {
+type MergedPlan = Extract<MergePlan, { kind: 'merged' }> & {
   fromGeneration: boolean;
   grains: ValueObject | undefined;
 };
@@ -80,27 +80,31 @@ type MergedPlan = Extract<Plan, { kind: 'merged' }> & {
  * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` |
  * `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not recorded) | `precondition_failed`
  */
-export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: Call): Promise<MergeAnswer> {
+export async function handleMerge(
+  request: MergeRequest,
+  deps: MergeDeps,
+  call: CallContext,
+): Promise<MergeResult> {
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const readPlan = () => planOrRegister(request, tokenId, deps, call);
   const { clock, plan } = await planWithGenerated(request, readPlan, deps.askGenerate, call);
-  await deps.reserve?.(storedBytes(plan.merged));
+  await deps.reserve?.(estimateMergeBytes(plan.merged));
   const {
     keys,
     grains,
     collections = plan.collections,
     ...served
   } = plan.fromGeneration
-    ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
-    : { keys: layeredKeys(plan.merged), grains: plan.grains, collections: undefined };
-  const requiredKeys = neededKeys(keys);
-  const secrets = secretsOf(requiredKeys);
+    ? await fetchAcceptedKeys(request, plan.merged, deps.askAccepted, call)
+    : { keys: toLayeredKeys(plan.merged), grains: plan.grains, collections: undefined };
+  const requiredKeys = selectNeededKeys(keys);
+  const secrets = listSecretRecords(requiredKeys);
   // Don't use bundles when serving from a generation. It may hold secrets that are no longer in the estate, and the
   // audit record must name it.
   const isBundled = secrets.length > 0 && !plan.fromGeneration;
   let plaintexts = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
   if (plaintexts === undefined) {
-    const decrypting = openSecrets(secrets, request, deps.askKms, call);
+    const decrypting = decryptSecrets(secrets, request, deps.askKms, call);
     const recorded = deps.beginRecord(request).store({ clock, secrets: secrets.length, ...served });
     // Avoid an unhandled rejection if `decrypting` fails first.
     recorded.catch(() => {});
@@ -109,7 +113,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   }
   const { pillar, marked } = buildPillar(
     requiredKeys,
-    factsOf(request.master, request.minionId),
+    buildMinionFacts(request.master, request.minionId),
     plaintexts,
     grains,
   );
@@ -122,7 +126,7 @@ async function planOrRegister(
   request: MergeRequest,
   tokenId: string,
   deps: MergeDeps,
-  call: Call,
+  call: CallContext,
 ): Promise<{ clock: number; plan: MergedPlan }> {
   const read = (assumedCollections?: readonly string[]) =>
     deps.estate.read(call, (view) => {
@@ -133,7 +137,7 @@ async function planOrRegister(
         deps.policy,
       );
       if (plan.kind !== 'merged') return plan;
-      const fromGeneration = servesGeneration(view, request, plan.scopes);
+      const fromGeneration = shouldServeGeneration(view, request, plan.scopes);
       const grains = fromGeneration ? undefined : readGrains(view, request, plan.merged);
       return { ...plan, fromGeneration, grains };
     });
@@ -183,21 +187,21 @@ function withAssumedMinion(
 }
 
 /**
- * Like `answerMerge`, but retries once from the store if a key is unknown. A rewrap doesn't count as a change to the
+ * Like `handleMerge`, but retries once from the store if a key is unknown. A rewrap doesn't count as a change to the
  * estate, so cached values can still be encrypted with a retired key.
  */
-export async function answerRewrapped(
+export async function handleMergeWithRetry(
   request: MergeRequest,
   deps: MergeDeps,
-  call: Call,
-): Promise<MergeAnswer> {
+  call: CallContext,
+): Promise<MergeResult> {
   try {
-    return await answerMerge(request, deps, call);
+    return await handleMerge(request, deps, call);
   } catch (error) {
     if (!isKeyUnknown(error)) throw error;
     const read: MergeDeps['estate']['read'] = (readCall, compute) =>
       deps.estate.read(readCall, compute, { fresh: true });
-    return await answerMerge(request, { ...deps, estate: { read } }, call);
+    return await handleMerge(request, { ...deps, estate: { read } }, call);
   }
 }
 
@@ -226,8 +230,8 @@ const PASSTHROUGH_CODES: ReadonlySet<ErrorCode> = new Set([
  */
 export async function registerMinion(
   { token, master, minionId, register }: NewMinion,
-  sendRequest: (request: RegistrationRequest, call: Call) => Promise<RegistrationReply>,
-  call: Call,
+  sendRequest: (request: RegistrationRequest, call: CallContext) => Promise<RegistrationReply>,
+  call: CallContext,
 ): Promise<RegistrationReply> {
   try {
     return await sendRequest(

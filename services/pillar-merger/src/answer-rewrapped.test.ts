@@ -4,9 +4,9 @@ import { type ColonnadeError, minionTarget, rootTarget, startCall } from '@colon
 import { openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
 import { tempDir } from '../../../test/support/temp.ts';
-import { answerRewrapped } from './answer-merge.ts';
+import { handleMergeWithRetry } from './answer-merge.ts';
 import { createEstateCache } from './estate-cache.ts';
-import type { AskKms } from './open-secrets.ts';
+import type { RequestDecryption } from './open-secrets.ts';
 
 const buildSealedValue = (kid: string): Value => fromPlain({ $enc: { kid, ct_b64: 'AAAA' } });
 
@@ -42,7 +42,7 @@ test('a merge is retried from the store if its cached secrets use a retired key'
   /** The keys that the KMS can decrypt with. */
   let knownKids = ['k1', 'k2'];
   const requestedKids: string[] = [];
-  const requestDecryption: AskKms = async ({ items }) => ({
+  const requestDecryption: RequestDecryption = async ({ items }) => ({
     items: items.map(({ enc }) => {
       const { kid } = (enc as { $enc: { kid: string } }).$enc;
       requestedKids.push(kid);
@@ -61,7 +61,7 @@ test('a merge is retried from the store if its cached secrets use a retired key'
     };
     const verifyToken = async () => ({ tokenId: 't' });
     const beginRecord = () => ({ store: async () => {} });
-    const result = await answerRewrapped(
+    const result = await handleMergeWithRetry(
       request,
       { ...deps, verifyToken, beginRecord, openFromBundles: async () => undefined } as never,
       startCall(10_000),

@@ -1,25 +1,25 @@
 // The code for merging or refusing a request, shared by the bridge and Salt.Box's channel.
-import { type Call, ColonnadeError } from '@colonnade/contracts';
-import type { MergeAnswer, MergeRequest } from './answer-merge.ts';
-import { isDenial, type Refusal } from './audit-records.ts';
+import { type CallContext, ColonnadeError } from '@colonnade/contracts';
+import type { MergeRequest, MergeResult } from './answer-merge.ts';
+import { isDenial, type MergeRefusal } from './audit-records.ts';
 import { toBridgeError } from './bridge/messages.ts';
 import type { ByteBudget, Reservation } from './byte-budget.ts';
 
-export type Answering = {
+export type MergeHandler = {
   /** A request keeps its memory reservation until the reply is stored in Redis. */
   budget: ByteBudget;
-  answer: (request: MergeRequest, call: Call, reservation: Reservation) => Promise<MergeAnswer>;
+  answer: (request: MergeRequest, call: CallContext, reservation: Reservation) => Promise<MergeResult>;
   /** Throws if the audit record cannot be stored. */
-  recordRefusal: (refusal: Refusal) => Promise<void>;
+  recordRefusal: (refusal: MergeRefusal) => Promise<void>;
 };
 
 /**
  * Calls to other services time out this much earlier than the request itself, so that the master gets their more
  * specific error.
  */
-export const GUARD_MS = 20;
+export const TIMEOUT_MARGIN_MS = 20;
 
-export function outOfTime(): ColonnadeError {
+export function mergeTimeoutError(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the pillar was not ready in time');
 }
 
@@ -27,10 +27,10 @@ export function outOfTime(): ColonnadeError {
  * Audits a refusal and returns the error to send. A denial waits for its audit record, and becomes `unavailable` if the
  * record cannot be stored. Other failures don't wait, because the audit stream itself may be the problem.
  */
-export async function onRecord(
+export async function auditRefusal(
   error: ColonnadeError,
-  context: Omit<Refusal, 'code' | 'reason'>,
-  deps: Pick<Answering, 'recordRefusal'>,
+  context: Omit<MergeRefusal, 'code' | 'reason'>,
+  deps: Pick<MergeHandler, 'recordRefusal'>,
 ): Promise<ColonnadeError> {
   const { code, message: reason } = toBridgeError(error);
   const recorded = deps.recordRefusal({ code, reason, ...context });

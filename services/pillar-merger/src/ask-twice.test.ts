@@ -3,7 +3,7 @@ import { mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import { kmsJwks, startCall } from '@colonnade/contracts';
-import { askingTwice } from './ask-twice.ts';
+import { withHedgedRequests } from './ask-twice.ts';
 
 mock.method(performance, 'now', () => 10_000);
 mock.timers.enable({ apis: ['setTimeout'] });
@@ -16,7 +16,7 @@ function startRequest() {
   };
   return {
     sent,
-    answer: askingTwice({ request } as Pick<Bus, 'request'>).request(kmsJwks, {}, startCall(2000)),
+    answer: withHedgedRequests({ request } as Pick<Bus, 'request'>).request(kmsJwks, {}, startCall(2000)),
   };
 }
 

@@ -6,7 +6,7 @@ import { remainingMs } from '@colonnade/contracts';
  * NATS needs several seconds to notice a lost host, and the second request may reach another one meanwhile. Use it only
  * for requests that are safe to repeat.
  */
-export function askingTwice(bus: Pick<Bus, 'request'>): Pick<Bus, 'request'> {
+export function withHedgedRequests(bus: Pick<Bus, 'request'>): Pick<Bus, 'request'> {
   return {
     request(endpoint, message, call) {
       return new Promise((resolve, reject) => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AuditOutcome, AuditRequest } from '@colonnade/audit';
-import { createRefusals, type Refusal } from './audit-records.ts';
+import { createRefusalRecorder, type MergeRefusal } from './audit-records.ts';
 
-const buildRefusal = (master = 'm1'): Refusal => ({
+const buildRefusal = (master = 'm1'): MergeRefusal => ({
   code: 'forbidden',
   reason: 'the pillarenv is not meant for this minion',
   master,
@@ -31,7 +31,7 @@ const getSuppressedCount = (record: AuditOutcome | undefined) =>
 
 test('refusals are recorded at a limited rate per master, and the rest are counted in a later record', async () => {
   const { records, auditor } = createRecorder();
-  const refusals = createRefusals({ auditor, burst: 3, perSecond: 0, onFault: () => assert.fail() });
+  const refusals = createRefusalRecorder({ auditor, burst: 3, perSecond: 0, onFault: () => assert.fail() });
   for (let i = 0; i < 10; i++) await refusals.record(buildRefusal());
   await refusals.record(buildRefusal('m2'));
   assert.deepEqual(
@@ -45,7 +45,7 @@ test('refusals are recorded at a limited rate per master, and the rest are count
 
 test('a later record lists a limited number of the skipped minions and pillarenvs, without duplicates', async () => {
   const { records, auditor } = createRecorder();
-  const refusals = createRefusals({ auditor, burst: 1, perSecond: 0, onFault: () => assert.fail() });
+  const refusals = createRefusalRecorder({ auditor, burst: 1, perSecond: 0, onFault: () => assert.fail() });
   await refusals.record(buildRefusal());
   for (const minionId of ['a', 'b', 'a', 'b']) await refusals.record({ ...buildRefusal(), minionId });
   for (let i = 0; i < 100; i++) await refusals.record({ ...buildRefusal(), pillarenv: `task:${i}` });
@@ -59,7 +59,7 @@ test('a later record lists a limited number of the skipped minions and pillarenv
 test('a failure to record a refusal throws, and loses no counts', async () => {
   const { records, state, auditor } = createRecorder();
   const errors: unknown[] = [];
-  const refusals = createRefusals({
+  const refusals = createRefusalRecorder({
     auditor,
     burst: 2,
     perSecond: 0,

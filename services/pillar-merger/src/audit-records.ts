@@ -1,9 +1,9 @@
-import { type Auditor, MAX_PILLARENV_CHARS, mergeRequest } from '@colonnade/audit';
+import { type Auditor, buildMergeAuditRequest, MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import type { BridgeErrorCode } from '@colonnade/contracts';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 
 /** A request that was refused or failed. */
-export type Refusal = {
+export type MergeRefusal = {
   code: BridgeErrorCode;
   reason: string;
   master: string;
@@ -21,12 +21,12 @@ export function isDenial(code: BridgeErrorCode): boolean {
 /**
  * Audits refusals at a limited rate per master and only counts the excess, so that a master cannot flood the stream.
  */
-export type Refusals = AsyncDisposable & {
+export type RefusalRecorder = AsyncDisposable & {
   /**
    * Resolves once the refusal is stored, or counted for a later record.
    * @throws ColonnadeError `bus_unavailable`
    */
-  record(refusal: Refusal): Promise<void>;
+  record(refusal: MergeRefusal): Promise<void>;
   /**
    * Records the refusals that were only counted. Also runs on disposal.
    * @throws the last failure, after trying every record
@@ -45,7 +45,7 @@ type RefusalRecorderOptions = {
 
 /** The number of refusals that were only counted, and the first few distinct ones. */
 type SuppressedRefusals = { count: number; what: ReadonlySet<string> };
-type Budget = { missed: SuppressedRefusals; last: Refusal };
+type Budget = { missed: SuppressedRefusals; last: MergeRefusal };
 
 const NONE_SUPPRESSED: SuppressedRefusals = { count: 0, what: new Set() };
 /** The maximum number of distinct minion and pillarenv pairs listed in a summary record. */
@@ -55,7 +55,7 @@ const MAX_SAMPLE_CHARS = 256;
 /** Masters come from the estate, so this limit should never be reached. */
 const MAX_BUDGETS = 20_000;
 
-export function createRefusals(options: RefusalRecorderOptions): Refusals {
+export function createRefusalRecorder(options: RefusalRecorderOptions): RefusalRecorder {
   const { auditor, burst = 20, perSecond = 1, onFault } = options;
   const budgets = new Map<string, Budget>();
   const limiter = createRateLimiter({ perSecond, burst });
@@ -103,7 +103,7 @@ export function createRefusals(options: RefusalRecorderOptions): Refusals {
 }
 
 /** Outages have their own rate limit, so that they cannot crowd a master's denials out of the audit log. */
-function getBudgetKey({ master, code }: Refusal): string {
+function getBudgetKey({ master, code }: MergeRefusal): string {
   return isDenial(code) ? `denied ${master}` : `failed ${master}`;
 }
 
@@ -112,16 +112,16 @@ function mergeSuppressed(a: SuppressedRefusals, b: SuppressedRefusals): Suppress
 }
 
 /** Describes a request in one line. Minion ids and pillarenvs cannot contain control characters. */
-function describeRequest({ minionId, pillarenv }: Refusal): string {
+function describeRequest({ minionId, pillarenv }: MergeRefusal): string {
   return `${minionId ?? '-'} ${pillarenv ?? '-'}`.slice(0, MAX_SAMPLE_CHARS).toWellFormed();
 }
 
 async function writeRecord(
   auditor: Auditor,
-  refusal: Refusal,
+  refusal: MergeRefusal,
   suppressed: SuppressedRefusals,
 ): Promise<void> {
-  await auditor.begin(mergeRequest(refusal)).complete({
+  await auditor.begin(buildMergeAuditRequest(refusal)).complete({
     code: toHttpStatus(refusal.code),
     reason: refusal.code,
     annotations: buildAnnotations(refusal, suppressed),
@@ -130,7 +130,7 @@ async function writeRecord(
 
 /** Includes the requested pillarenv, which is not a secret and is what an auditor looks for. */
 function buildAnnotations(
-  { reason, pillarenv }: Refusal,
+  { reason, pillarenv }: MergeRefusal,
   suppressed: SuppressedRefusals,
 ): Record<string, string> {
   return {

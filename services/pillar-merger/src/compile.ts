@@ -1,37 +1,37 @@
 import {
-  type Call,
+  type CallContext,
   COLLECTIONS_KEY,
   ColonnadeError,
+  formatQuantity,
   isStopName,
   LIMITS,
   type mergerCompile,
-  quantity,
-  splitOrder,
+  splitKeyOrder,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { EstateView } from '@colonnade/merge';
 import {
-  createResolver,
-  type Facts,
-  factsOf,
-  faultError,
-  hasDefinitions,
-  isHidden,
-  isOutlined,
-  isStandIn,
+  buildMinionFacts,
+  createOutlineResolver,
+  hasOutlineLayer,
+  hasPolicyDefinitions,
+  isHiddenKey,
+  isSecretStandIn,
   type LayeredKey,
-  layeredKeys,
-  type Merged,
+  type MergedRecords,
+  type MinionFacts,
   mergeValues,
   type PillarenvPolicy,
   planMerge,
+  toLayeredKeys,
+  toResolveError,
   withPolicies,
 } from '@colonnade/merge';
-import { canonicalText, type Value, type ValueObject } from '@colonnade/value';
+import { stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import { readGrains } from './read-grains.ts';
-import { secretSources } from './serve-generation.ts';
+import { buildSecretSources } from './serve-generation.ts';
 
 type CompileRequest = z.output<typeof mergerCompile.request>;
 type CompileResponse = z.output<typeof mergerCompile.response>;
@@ -39,7 +39,7 @@ type CompileItem = CompileResponse['items'][number];
 
 type Deps = { estate: Pick<EstateCache, 'read'>; policy: PillarenvPolicy };
 /** The values that references can read under `colonnade`. */
-type MinionContext = { facts: Facts; grains: ValueObject | undefined };
+type MinionContext = { facts: MinionFacts; grains: ValueObject | undefined };
 /** An item and its size in the response. */
 type SizedItem = { item: CompileItem; bytes: number };
 
@@ -51,7 +51,7 @@ type SizedItem = { item: CompileItem; bytes: number };
 export async function compilePillars(
   { minions, fresh = false }: CompileRequest,
   { estate, policy }: Deps,
-  call: Call,
+  call: CallContext,
 ): Promise<CompileResponse> {
   const compute = (view: EstateView) => {
     const items: CompileItem[] = [];
@@ -82,7 +82,10 @@ function compileMinion(
     const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
     const plan = planMerge(view, request, policy);
     if (plan.kind === 'merged') {
-      const context = { facts: factsOf(master, minionId), grains: readGrains(view, request, plan.merged) };
+      const context = {
+        facts: buildMinionFacts(master, minionId),
+        grains: readGrains(view, request, plan.merged),
+      };
       return buildSizedItem(plan, context, view.master(master)?.serve === 'generation');
     }
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
@@ -101,26 +104,26 @@ const ERROR_BYTES = 256;
  * until the minion has fewer or smaller pillars.
  */
 function buildSizedItem(
-  { merged, collections }: { merged: Merged; collections: string[] },
+  { merged, collections }: { merged: MergedRecords; collections: string[] },
   context: MinionContext,
   isServed: boolean,
 ): SizedItem {
   let bytes = ERROR_BYTES;
-  const keys = layeredKeys(merged);
+  const keys = toLayeredKeys(merged);
   const compiled = buildCompiledPillar(merged, keys, context);
   // A generation that is served needs even an empty list, to tell it from one that an earlier release compiled.
   if (isServed || collections.length > 0) compiled.pillar[COLLECTIONS_KEY] = collections;
-  const result = isServed ? { ...compiled, sources: secretSources(merged, context.grains) } : compiled;
+  const result = isServed ? { ...compiled, sources: buildSecretSources(merged, context.grains) } : compiled;
   // Measure the result rather than the records, because the records include directives that this minion's rules don't
   // use.
-  if (isServed || hasDefinitions(merged) || keys.some(isOutlined))
-    bytes += Buffer.byteLength(canonicalText(result));
+  if (isServed || hasPolicyDefinitions(merged) || keys.some(hasOutlineLayer))
+    bytes += Buffer.byteLength(stringifyCanonical(result));
   else {
     bytes += Buffer.byteLength(JSON.stringify(collections));
     for (const record of keys.flatMap(({ layers }) => layers)) bytes += measureRecordBytes(record);
   }
   if (bytes <= LIMITS.compilePillarBytes) return { item: { ok: true, result }, bytes };
-  const reason = `its ${quantity(merged.size, 'pillar is', 'pillars are')} ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
+  const reason = `its ${formatQuantity(merged.size, 'pillar is', 'pillars are')} ${bytes} bytes, over the ${LIMITS.compilePillarBytes} that are compiled for a minion`;
   return { item: toFailedItem(new ColonnadeError('too_large', reason)), bytes };
 }
 
@@ -129,7 +132,7 @@ function toFailedItem({ code, message }: ColonnadeError): CompileItem {
 }
 
 function buildCompiledPillar(
-  merged: Merged,
+  merged: MergedRecords,
   keys: readonly LayeredKey[],
   context: MinionContext,
 ): { pillar: ValueObject; secrets: string[] } {
@@ -137,10 +140,10 @@ function buildCompiledPillar(
   const secrets: string[] = [];
   for (const [name, value] of resolveWithPlaceholders(keys, context)) {
     pillar[name] = value;
-    if (isStandIn(value)) secrets.push(name);
+    if (isSecretStandIn(value)) secrets.push(name);
   }
-  for (const { name, strategy, layers } of keys.filter((key) => !isOutlined(key))) {
-    const values = layers.map(({ value }) => splitOrder(value).value);
+  for (const { name, strategy, layers } of keys.filter((key) => !hasOutlineLayer(key))) {
+    const values = layers.map(({ value }) => splitKeyOrder(value).value);
     const isSecret = layers.some((record) => record.isSecret);
     // Encrypted values cannot be merged, so hooks get the individual layers.
     const isLayeredSecret = isSecret && values.length > 1;
@@ -161,14 +164,14 @@ function resolveWithPlaceholders(
   keys: readonly LayeredKey[],
   context: MinionContext,
 ): [name: string, value: Value][] {
-  const deliveredKeys = keys.filter((key) => isOutlined(key) && !isHidden(key));
+  const deliveredKeys = keys.filter((key) => hasOutlineLayer(key) && !isHiddenKey(key));
   if (deliveredKeys.length === 0) return [];
   const byName = new Map(keys.map((key) => [key.name, key]));
-  const { resolve, faults } = createResolver((name) => byName.get(name), context);
+  const { resolve, faults } = createOutlineResolver((name) => byName.get(name), context);
   const values = deliveredKeys.map(({ name }): [string, Value] => [name, resolve(name).value]);
   const [problem] = faults;
   if (problem === undefined) return values.filter(([name]) => !isStopName(name));
-  const error = faultError(problem);
+  const error = toResolveError(problem);
   throw problem.lacksGenerated ? new ColonnadeError('unavailable', error.message) : error;
 }
 
@@ -176,10 +179,10 @@ function resolveWithPlaceholders(
 const sizeCache = new WeakMap<PillarRecord, number>();
 
 /** Returns the size of a pillar's stored value in UTF-8 bytes. */
-export function valueBytes(record: PillarRecord): number {
+export function measureValueBytes(record: PillarRecord): number {
   const cachedBytes = sizeCache.get(record);
   if (cachedBytes !== undefined) return cachedBytes;
-  const bytes = Buffer.byteLength(canonicalText(record.value));
+  const bytes = Buffer.byteLength(stringifyCanonical(record.value));
   sizeCache.set(record, bytes);
   return bytes;
 }
@@ -189,6 +192,6 @@ export function valueBytes(record: PillarRecord): number {
  * because it also appears in the list of secrets.
  */
 function measureRecordBytes(record: PillarRecord): number {
-  const nameBytes = Buffer.byteLength(canonicalText(record.name)) + 2;
-  return (record.isSecret ? 2 : 1) * nameBytes + valueBytes(record);
+  const nameBytes = Buffer.byteLength(stringifyCanonical(record.name)) + 2;
+  return (record.isSecret ? 2 : 1) * nameBytes + measureValueBytes(record);
 }

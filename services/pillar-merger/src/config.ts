@@ -6,10 +6,10 @@ import { PILLARENV_POLICIES } from '@colonnade/merge';
 import {
   busSettings,
   byteCount,
-  type ConfigOf,
+  commaSeparated,
   filePath,
   hostAndPort,
-  listOf,
+  type InferConfig,
   logSettings,
   milliseconds,
   oneOf,
@@ -20,7 +20,7 @@ import {
   readConfig,
   setting,
   trueOrFalse,
-  urlOf,
+  urlWithProtocol,
   wholeNumber,
 } from '@colonnade/service-kit';
 
@@ -38,11 +38,11 @@ export const mergerSettings = {
     help: '`entitled`: a minion can only read its own environments. `trust`: it can read plain values from any environment',
     default: 'entitled',
   }),
-  redisUrl: setting('REDIS_URL', urlOf('redis:', 'rediss:'), {
+  redisUrl: setting('REDIS_URL', urlWithProtocol('redis:', 'rediss:'), {
     help: 'Redis for the Salt masters: `redis://host:port`, or `rediss://…` for TLS',
     default: 'redis://127.0.0.1:6379',
   }),
-  redisSentinels: optionalSetting('REDIS_SENTINELS', listOf(hostAndPort, { min: 1 }), {
+  redisSentinels: optionalSetting('REDIS_SENTINELS', commaSeparated(hostAndPort, { min: 1 }), {
     help: 'Comma-separated `host:port` list of Sentinels. Overrides the host and port in `REDIS_URL`',
   }),
   redisSentinelName: setting('REDIS_SENTINEL_NAME', plainText, {
@@ -62,7 +62,7 @@ export const mergerSettings = {
     help: 'Client certificate for a Redis or Sentinel that requires one',
   }),
   redisKeyFile: optionalSetting('REDIS_KEY_FILE', filePath, { help: 'Private key for `REDIS_CERT_FILE`' }),
-  bridgeKeyFiles: optionalSetting('BRIDGE_KEY_FILES', listOf(filePath, { min: 1 }), {
+  bridgeKeyFiles: optionalSetting('BRIDGE_KEY_FILES', commaSeparated(filePath, { min: 1 }), {
     help: 'Comma-separated list of private key files (mode 0600) for sealed requests, with the current key first. `colonnade bridge-key` creates one',
   }),
   requireSealed: setting('BRIDGE_REQUIRE_SEALED', trueOrFalse, {
@@ -82,7 +82,7 @@ export const mergerSettings = {
     help: 'The service is not ready while requests wait longer than this many milliseconds',
     default: '1000',
   }),
-  saltBoxRedisUrl: optionalSetting('SALT_BOX_REDIS_URL', urlOf('redis:', 'rediss:'), {
+  saltBoxRedisUrl: optionalSetting('SALT_BOX_REDIS_URL', urlWithProtocol('redis:', 'rediss:'), {
     help: "Salt.Box's Redis: `redis://host:port`, or `rediss://…` for TLS. Set it to answer Salt.Box's master module",
   }),
   saltBoxRedisUser: optionalSetting('SALT_BOX_REDIS_USER', plainText, { help: "User for Salt.Box's Redis" }),
@@ -104,7 +104,7 @@ export const mergerSettings = {
   ...logSettings,
 };
 
-export type MergerConfig = ConfigOf<typeof mergerSettings>;
+export type MergerConfig = InferConfig<typeof mergerSettings>;
 
 /** @throws ColonnadeError `misconfigured`, naming every invalid setting */
 export function readMergerConfig(env: Readonly<Record<string, string | undefined>>): MergerConfig {

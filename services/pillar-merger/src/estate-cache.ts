@@ -1,18 +1,18 @@
-import { type Call, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, remainingMs, startCall } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateQuery, EstateReader, EstateSnapshot } from '@colonnade/estate-store';
-import { within } from '@colonnade/service-kit';
-import { inSpan } from '@colonnade/service-kit/spans';
+import { withTimeout } from '@colonnade/service-kit';
+import { withSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
 import {
-  type Attempt,
-  attempt,
+  attemptCompute,
+  buildEstateQuery,
   type CachedView,
-  endsWithTick,
-  type Piece,
-  type PieceKey,
-  piecesChangedBy,
-  piecesOf,
-  queryFor,
+  type ComputeAttempt,
+  type EstatePiece,
+  type EstatePieceKey,
+  expiresOnNextTick,
+  listInvalidatedPieces,
+  splitSnapshot,
 } from './estate-view.ts';
 
 type EstateCacheOptions = {
@@ -34,12 +34,12 @@ export type EstateCache = {
    * @throws ColonnadeError `unavailable`, or whatever the function throws
    */
   read<T>(
-    call: Call,
+    call: CallContext,
     compute: (view: CachedView) => T,
     options?: { fresh: boolean },
   ): Promise<{ clock: Clock; result: T }>;
   /** Reads the store's clock and drops the pieces that have changed. */
-  refresh(call: Call): Promise<Clock>;
+  refresh(call: CallContext): Promise<Clock>;
   readonly bytes: number;
 };
 
@@ -59,20 +59,20 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
     async read(call, compute, { fresh } = { fresh: false }) {
       // The first attempt discovers which pieces are needed. Its result is used if the read shows that none has
       // changed.
-      let lastAttempt = attempt(pieceCache.get, compute);
+      let lastAttempt = attemptCompute(pieceCache.get, compute);
       for (let round = 1; round <= MAX_ROUNDS; round++) {
         const force = fresh || round > CACHED_ROUNDS;
-        await inSpan('store read', { kind: 'client' }, () =>
-          within(queue.join(lastAttempt.used.keys(), force), remainingMs(call), createStoreTimeoutError),
+        await withSpan('store read', { kind: 'client' }, () =>
+          withTimeout(queue.join(lastAttempt.used.keys(), force), remainingMs(call), createStoreTimeoutError),
         );
         if (lastAttempt.missing || !isAttemptCurrent(lastAttempt, pieceCache.get))
-          lastAttempt = attempt(pieceCache.get, compute);
+          lastAttempt = attemptCompute(pieceCache.get, compute);
         if (!lastAttempt.missing) return { clock: pieceCache.clock(), result: lastAttempt.outcome() };
       }
       throw new ColonnadeError('unavailable', 'the estate is changing faster than it can be read');
     },
     async refresh(call) {
-      await within(queue.join([], false), remainingMs(call), createStoreTimeoutError);
+      await withTimeout(queue.join([], false), remainingMs(call), createStoreTimeoutError);
       return pieceCache.clock();
     },
     get bytes() {
@@ -83,15 +83,15 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
 
 /** Holds the cached pieces and the clock at which they are all valid. */
 function createPieceCache(options: EstateCacheOptions) {
-  const pieces = createByteLru<PieceKey, Piece>(options.maxBytes);
-  const inventories = new Set<PieceKey>();
+  const pieces = createByteLru<EstatePieceKey, EstatePiece>(options.maxBytes);
+  const inventories = new Set<EstatePieceKey>();
   let clock: Clock | undefined;
 
   const apply = (snapshot: EstateSnapshot): boolean => {
     const cleared = isClockReset(clock, snapshot) || snapshot.changed === 'all';
     if (cleared) pieces.clear();
     else
-      for (const key of (snapshot.changed as readonly ChangeKey[]).flatMap(piecesChangedBy))
+      for (const key of (snapshot.changed as readonly ChangeKey[]).flatMap(listInvalidatedPieces))
         pieces.delete(key);
     if (clock?.tick !== snapshot.clock.tick) {
       for (const key of inventories) pieces.delete(key);
@@ -107,25 +107,28 @@ function createPieceCache(options: EstateCacheOptions) {
       if (clock === undefined) throw new ColonnadeError('internal', 'the estate was not read');
       return clock;
     },
-    async readWave(keys: ReadonlySet<PieceKey>, forcedKeys: ReadonlySet<PieceKey>): Promise<void> {
+    async readWave(
+      keys: ReadonlySet<EstatePieceKey>,
+      forcedKeys: ReadonlySet<EstatePieceKey>,
+    ): Promise<void> {
       if (options.mode === 'off') {
         pieces.clear();
         clock = undefined;
       }
       pieces.evict(keys);
       const keysToRead = [...keys].filter((key) => forcedKeys.has(key) || !pieces.has(key));
-      const query = queryFor(clock, keysToRead);
+      const query = buildEstateQuery(clock, keysToRead);
       const startedMs = performance.now();
-      const snapshot = await within(
+      const snapshot = await withTimeout(
         readPieces(options, query, keysToRead),
         options.readTimeoutMs,
         createStoreTimeoutError,
       );
       const cleared = apply(snapshot);
-      const loadedPieces = piecesOf(keysToRead, query, snapshot);
+      const loadedPieces = splitSnapshot(keysToRead, query, snapshot);
       for (const { key, piece, bytes } of loadedPieces) {
         pieces.set(key, piece, bytes);
-        if (endsWithTick(piece)) inventories.add(key);
+        if (expiresOnNextTick(piece)) inventories.add(key);
       }
       options.onRead?.({ keys: loadedPieces.length, durationMs: performance.now() - startedMs, cleared });
       if (cleared || hasMasterChanges(snapshot)) options.onMastersChanged?.();
@@ -137,7 +140,7 @@ function createPieceCache(options: EstateCacheOptions) {
 async function readPieces(
   { reader }: EstateCacheOptions,
   query: EstateQuery,
-  keys: readonly PieceKey[],
+  keys: readonly EstatePieceKey[],
 ): Promise<EstateSnapshot> {
   try {
     return await reader.snapshot(query);
@@ -145,12 +148,15 @@ async function readPieces(
     const requiredKeys = keys.filter((key) => !key.startsWith('digest:'));
     const isRefused = error instanceof ColonnadeError && error.code === 'misconfigured';
     if (!isRefused || requiredKeys.length === keys.length) throw error;
-    return await reader.snapshot(queryFor(query.since, requiredKeys));
+    return await reader.snapshot(buildEstateQuery(query.since, requiredKeys));
   }
 }
 
 /** Pieces are immutable, so identical objects mean that the estate is unchanged. */
-function isAttemptCurrent<T>(lastAttempt: Attempt<T>, lookup: (key: PieceKey) => Piece | undefined): boolean {
+function isAttemptCurrent<T>(
+  lastAttempt: ComputeAttempt<T>,
+  lookup: (key: EstatePieceKey) => EstatePiece | undefined,
+): boolean {
   for (const [key, piece] of lastAttempt.used) if (lookup(key) !== piece) return false;
   return true;
 }

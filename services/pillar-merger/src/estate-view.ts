@@ -13,17 +13,22 @@ import {
   splitMinionKey,
   type TaskRecord,
 } from '@colonnade/estate-store';
-import { type CollectionTree, createCollectionTree, type EstateView, type Merged } from '@colonnade/merge';
+import {
+  type CollectionTree,
+  createCollectionTree,
+  type EstateView,
+  type MergedRecords,
+} from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
-export type PieceKey = ChangeKey | `inventory:${string}` | `digest:${string}`;
+export type EstatePieceKey = ChangeKey | `inventory:${string}` | `digest:${string}`;
 
 export type CachedView = EstateView & {
   /** Whether the minion's stored inventory is missing or has another digest. */
   lacksInventory(master: string, id: string, digest: string): boolean;
 };
 
-export type Piece =
+export type EstatePiece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
   | { kind: 'collections'; tree: CollectionTree }
   | { kind: 'master'; record: MasterRecord | undefined }
@@ -33,8 +38,8 @@ export type Piece =
   | { kind: 'task'; record: TaskRecord | undefined };
 
 /** One run of a computation and the pieces that it used. The outcome is only valid if no piece was missing. */
-export type Attempt<T> = {
-  used: ReadonlyMap<PieceKey, Piece | undefined>;
+export type ComputeAttempt<T> = {
+  used: ReadonlyMap<EstatePieceKey, EstatePiece | undefined>;
   missing: boolean;
   /** Returns the result, or throws what the computation threw. */
   outcome: () => T;
@@ -64,12 +69,12 @@ function taskKey(id: string): ChangeKey {
  * Whether a piece is valid only until the clock advances. The store doesn't report changes to pending inventories, and
  * release 0.4 reports none at all. An outdated digest is less harmful than outdated facts, and every merge needs one.
  */
-export function endsWithTick(piece: Piece): boolean {
+export function expiresOnNextTick(piece: EstatePiece): boolean {
   return piece.kind === 'inventory' || (piece.kind === 'digest' && !piece.isAccepted);
 }
 
 /** Returns the pieces that a change invalidates. Deleting a minion also deletes its inventory. */
-export function piecesChangedBy(key: ChangeKey): readonly PieceKey[] {
+export function listInvalidatedPieces(key: ChangeKey): readonly EstatePieceKey[] {
   const isMinionKey = key.startsWith('minion:') || key.startsWith('inventory:');
   return isMinionKey ? [key, `digest:${key.slice(key.indexOf(':') + 1)}`] : [key];
 }
@@ -78,13 +83,13 @@ export function piecesChangedBy(key: ChangeKey): readonly PieceKey[] {
  * Runs a computation on the cached pieces and records which ones it used. A missing piece reads as empty, which
  * invalidates the outcome, but `used` then shows what to fetch before the next attempt.
  */
-export function attempt<T>(
-  lookup: (key: PieceKey) => Piece | undefined,
+export function attemptCompute<T>(
+  lookup: (key: EstatePieceKey) => EstatePiece | undefined,
   compute: (view: CachedView) => T,
-): Attempt<T> {
-  const used = new Map<PieceKey, Piece | undefined>();
+): ComputeAttempt<T> {
+  const used = new Map<EstatePieceKey, EstatePiece | undefined>();
   let missing = false;
-  const getPiece = (key: PieceKey): Piece | undefined => {
+  const getPiece = (key: EstatePieceKey): EstatePiece | undefined => {
     const piece = used.get(key) ?? lookup(key);
     used.set(key, piece);
     missing ||= piece === undefined;
@@ -94,7 +99,7 @@ export function attempt<T>(
   return { used, missing, outcome };
 }
 
-function createCachedView(getPiece: (key: PieceKey) => Piece | undefined): CachedView {
+function createCachedView(getPiece: (key: EstatePieceKey) => EstatePiece | undefined): CachedView {
   return {
     master: (id) => {
       const piece = getPiece(masterKey(id));
@@ -142,13 +147,13 @@ function captureOutcome<T>(work: () => T): () => T {
 }
 
 /** A piece with its approximate size in memory. */
-type LoadedPiece = { key: PieceKey; piece: Piece; bytes: number };
+type LoadedPiece = { key: EstatePieceKey; piece: EstatePiece; bytes: number };
 
-function listNamesWithPrefix(keys: readonly PieceKey[], prefix: string): string[] {
+function listNamesWithPrefix(keys: readonly EstatePieceKey[], prefix: string): string[] {
   return keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
 }
 
-export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): EstateQuery {
+export function buildEstateQuery(since: Clock | undefined, keys: readonly EstatePieceKey[]): EstateQuery {
   const listNames = (prefix: string) => listNamesWithPrefix(keys, prefix);
   const inventories = [...new Set([...listNames('inventory:'), ...listNames('digest:')])];
   return {
@@ -163,8 +168,8 @@ export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): E
 }
 
 /** Splits a snapshot into pieces. A record that doesn't exist also gets a piece, so that its absence is cached. */
-export function piecesOf(
-  keys: readonly PieceKey[],
+export function splitSnapshot(
+  keys: readonly EstatePieceKey[],
   query: EstateQuery,
   snapshot: EstateSnapshot,
 ): readonly LoadedPiece[] {
@@ -201,7 +206,7 @@ export function piecesOf(
 }
 
 function buildInventoryPieces(
-  keys: readonly PieceKey[],
+  keys: readonly EstatePieceKey[],
   { inventories }: EstateSnapshot,
 ): readonly LoadedPiece[] {
   const fullInventories = listNamesWithPrefix(keys, 'inventory:').map((name): LoadedPiece => {
@@ -213,7 +218,7 @@ function buildInventoryPieces(
     const record = inventories?.get(name);
     const digest = record && digestInventory(record);
     const wasRead = inventories !== undefined;
-    const piece: Piece = { kind: 'digest', digest, isAccepted: record?.accepted === true, wasRead };
+    const piece: EstatePiece = { kind: 'digest', digest, isAccepted: record?.accepted === true, wasRead };
     return { key: `digest:${name}`, piece, bytes: 3 * ENTRY_BYTES };
   });
   return [...fullInventories, ...digests];
@@ -221,7 +226,7 @@ function buildInventoryPieces(
 
 function buildCollectionsPiece(records: readonly CollectionRecord[] | undefined): readonly LoadedPiece[] {
   if (records === undefined) return [];
-  const piece: Piece = { kind: 'collections', tree: createCollectionTree(records) };
+  const piece: EstatePiece = { kind: 'collections', tree: createCollectionTree(records) };
   return [{ key: COLLECTIONS_KEY, piece, bytes: ENTRY_BYTES * (4 + 8 * records.length) }];
 }
 
@@ -237,7 +242,7 @@ function estimateScopeBytes(scope: string, records: readonly PillarRecord[]): nu
 }
 
 /** The approximate size of all layers of a merge, in bytes. */
-export function storedBytes(merged: Merged): number {
+export function estimateMergeBytes(merged: MergedRecords): number {
   let bytes = 0;
   for (const { winner, overrode } of merged.values()) {
     bytes += ENTRY_BYTES + measureOnce(winner.value);

@@ -1,14 +1,14 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type Explanation,
-  type FormerPlace,
+  formatQuantity,
   LIMITS,
   type mergerExplain,
-  missing,
+  missingRecordOptions,
   type Origin,
+  type PastMemberships,
   type PastScope,
-  quantity,
   SECRET_MASK,
   type UnsavedChange,
 } from '@colonnade/contracts';
@@ -16,13 +16,13 @@ import type { MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import type { EstateView } from '@colonnade/merge';
 import {
   createCollectionTree,
-  type Merged,
   type MergedKey,
+  type MergedRecords,
   type PillarenvPolicy,
   planMerge,
 } from '@colonnade/merge';
 import type { z } from 'zod';
-import { valueBytes } from './compile.ts';
+import { measureValueBytes } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
@@ -37,7 +37,7 @@ type ExplainRequest = z.output<typeof mergerExplain.request>;
 export async function explainMerge(
   request: ExplainRequest,
   deps: { estate: Pick<EstateCache, 'read'>; policy: PillarenvPolicy },
-  call: Call,
+  call: CallContext,
 ): Promise<Explanation> {
   const { master, minion_id: minionId, pillarenv } = request;
   const { clock, result } = await deps.estate.read(call, (currentView) => {
@@ -69,17 +69,17 @@ export async function explainMerge(
  * Underestimates the size by ignoring escapes and multibyte characters, so it never rejects a response that would fit.
  * @throws ColonnadeError `too_large`
  */
-function assertFitsInMessage(merged: Merged, omitValues: boolean): void {
+function assertFitsInMessage(merged: MergedRecords, omitValues: boolean): void {
   let bytes = 0;
   for (const [name, { winner, overrode }] of merged) {
     bytes += KEY_BYTES + name.length + estimateOriginBytes(winner);
     for (const other of overrode) bytes += estimateOriginBytes(other);
-    if (!omitValues && !winner.isSecret) bytes += isUnsaved(winner) ? 0 : valueBytes(winner);
+    if (!omitValues && !winner.isSecret) bytes += isUnsaved(winner) ? 0 : measureValueBytes(winner);
   }
   if (bytes <= LIMITS.natsPayloadBytes) return;
   throw new ColonnadeError(
     'too_large',
-    `an explanation of ${quantity(merged.size, 'key')} takes ${bytes} bytes`,
+    `an explanation of ${formatQuantity(merged.size, 'key')} takes ${bytes} bytes`,
   );
 }
 
@@ -115,7 +115,7 @@ function requireCollections(view: EstateView, collections: readonly string[]): v
   throw new ColonnadeError(
     'bad_request',
     'collections: there is no such collection',
-    missing('collection', 'collections'),
+    missingRecordOptions('collection', 'collections'),
   );
 }
 
@@ -126,7 +126,7 @@ function toOrigin(record: PillarRecord): Origin {
 }
 
 /** Hypothetical state that an explanation applies on top of the stored estate. */
-export type Supposed = {
+export type HypotheticalState = {
   changes?: readonly UnsavedChange[] | undefined;
   /** Replaces the minion's memberships. */
   collections?: readonly string[] | undefined;
@@ -142,7 +142,10 @@ type UnsavedRecord = PillarRecord & { change: number };
  * @throws ColonnadeError `unavailable` from `scope` if `past` lacks that scope, which means that memberships have
  * changed
  */
-function createOverlayView(view: EstateView, { changes = [], collections, past }: Supposed): EstateView {
+function createOverlayView(
+  view: EstateView,
+  { changes = [], collections, past }: HypotheticalState,
+): EstateView {
   const scope = past === undefined ? view.scope : createPastScopeReader(past);
   const byScope = Map.groupBy(changes.entries(), ([, { pillarenv }]) => pillarenv);
   return {
@@ -155,7 +158,7 @@ function createOverlayView(view: EstateView, { changes = [], collections, past }
 /** Returns a view with the minion's former memberships, collection tree and environments. */
 function createPastView(
   view: EstateView,
-  { collections, by_rule: byRule, tree, envs }: FormerPlace,
+  { collections, by_rule: byRule, tree, envs }: PastMemberships,
 ): EstateView {
   const pastTree = createCollectionTree(
     tree.map(({ id, parent_id: parentId, owner }) => ({ id, name: id, parentId, owner, tick: 0 })),

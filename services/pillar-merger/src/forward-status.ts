@@ -1,6 +1,6 @@
 import {
   type BridgeStatus,
-  type Call,
+  type CallContext,
   ColonnadeError,
   type LockoutCause,
   type MasterStatus,
@@ -13,10 +13,10 @@ import type { MergeDeps } from './answer-merge.ts';
 type ReceivedStatus = { status: BridgeStatus; atMs: number; clockFault: ColonnadeError | undefined };
 
 /** @throws ColonnadeError `unauthorized` | `expired` | `unknown_master`, or the error of an outage */
-export type ForwardStatus = (report: ReceivedStatus, call: Call) => Promise<StatusReply>;
+export type ForwardStatus = (report: ReceivedStatus, call: CallContext) => Promise<StatusReply>;
 
 type Deps = Pick<MergeDeps, 'estate' | 'verifyToken'> & {
-  send(status: MasterStatus, call: Call): Promise<StatusReply>;
+  send(status: MasterStatus, call: CallContext): Promise<StatusReply>;
 };
 
 /** Passes masters' reports on to pillar-api. If one cannot be authenticated, only the cause is passed on. */
@@ -34,7 +34,7 @@ export function createStatusForwarder(deps: Deps): ForwardStatus {
 async function findLockout(
   { status: { master, token, lacks = 'token' }, clockFault }: ReceivedStatus,
   { estate, verifyToken }: Deps,
-  call: Call,
+  call: CallContext,
 ): Promise<{ cause: LockoutCause; error: ColonnadeError } | undefined> {
   if (clockFault !== undefined) return { cause: 'clock', error: clockFault };
   if (token === undefined)

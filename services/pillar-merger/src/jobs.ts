@@ -3,24 +3,24 @@
 
 import { toColonnadeError } from '@colonnade/contracts';
 import type { JobTable } from '@colonnade/service-kit/jobs';
-import type { Refusals } from './audit-records.ts';
+import type { RefusalRecorder } from './audit-records.ts';
 import type { Bridge } from './bridge/bridge.ts';
 import type { MemberWatch } from './bridge/members.ts';
-import { claimAbandoned, guardStreams, keepClaims, removeDead } from './bridge/recovery.ts';
-import type { RefusalWatch } from './bridge/redis-refusals.ts';
+import { claimAbandoned, removeDeadConsumers, renewClaims, repairStreams } from './bridge/recovery.ts';
+import type { RedisRefusalWatch } from './bridge/redis-refusals.ts';
 import type { EstateCache, MasterWatch } from './estate-cache.ts';
-import { type Outcomes, SEND_EVERY_MS } from './outcomes.ts';
+import { OUTCOME_SEND_INTERVAL_MS, type OutcomeReporter } from './outcomes.ts';
 import type { SaltBoxListener } from './salt-box/listener.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type Deps = {
   bridge: Bridge;
   members: MemberWatch;
-  redisRefusals: RefusalWatch;
+  redisRefusals: RedisRefusalWatch;
   estate: EstateCache;
   masters: MasterWatch;
-  refusals: Refusals;
-  outcomes: Outcomes;
+  refusals: RefusalRecorder;
+  outcomes: OutcomeReporter;
   telemetry: Telemetry;
 };
 
@@ -38,12 +38,12 @@ export function mergerJobs(deps: Deps) {
     // Prepares Redis, and signals to masters that a merger is alive. The job also runs when Redis connects or loses the
     // functions.
     beat: { ...redisJobDefaults, everyMs: 1000, run: session.beat },
-    guardStreams: { ...redisJobDefaults, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
+    guardStreams: { ...redisJobDefaults, everyMs: 500, when: isPrepared, run: () => repairStreams(recovery) },
     keepClaims: {
       ...redisJobDefaults,
       everyMs: Math.ceil(recovery.claimIdleMs / 3),
       when: isPrepared,
-      run: () => keepClaims(recovery),
+      run: () => renewClaims(recovery),
     },
     claimAbandoned: {
       ...redisJobDefaults,
@@ -55,7 +55,7 @@ export function mergerJobs(deps: Deps) {
       ...redisJobDefaults,
       everyMs: 60_000,
       when: isPrepared,
-      run: () => removeDead(recovery),
+      run: () => removeDeadConsumers(recovery),
     },
     measureWait: {
       ...redisJobDefaults,
@@ -82,7 +82,7 @@ export function mergerJobs(deps: Deps) {
       logFailure: (error) => telemetry.jobFailed('watchRedisRefusals', error),
     },
     reportOutcomes: {
-      everyMs: SEND_EVERY_MS,
+      everyMs: OUTCOME_SEND_INTERVAL_MS,
       waitsFirst: true,
       run: outcomes.sendIfDue,
       finish: () => outcomes.send(1000),

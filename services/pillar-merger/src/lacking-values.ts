@@ -1,5 +1,5 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type estateGenerate,
   readOutline,
@@ -8,27 +8,27 @@ import {
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   BASE_ENV,
-  createResolver,
-  type Fault,
-  factsOf,
-  faultError,
-  isHidden,
-  isOutlined,
-  layeredKeys,
-  type Merged,
-  neededKeys,
+  buildMinionFacts,
+  createOutlineResolver,
+  hasOutlineLayer,
+  isHiddenKey,
+  type MarkerProblem,
+  type MergedRecords,
+  selectNeededKeys,
+  toLayeredKeys,
+  toResolveError,
 } from '@colonnade/merge';
 import { GENERATED_PREFIX } from '@colonnade/value/outline';
 import type { z } from 'zod';
 
 /** Asks pillar-api to generate a minion's missing values. */
-export type AskGenerate = (
+export type RequestGeneratedValues = (
   request: z.output<typeof estateGenerate.request>,
-  call: Call,
+  call: CallContext,
 ) => Promise<z.output<typeof estateGenerate.response>>;
 
 type MinionRequest = { token: string; master: string; minionId: string };
-type PlannedMerge = { plan: { merged: Merged; envs: readonly string[]; fromGeneration: boolean } };
+type PlannedMerge = { plan: { merged: MergedRecords; envs: readonly string[]; fromGeneration: boolean } };
 
 /**
  * Plans a merge. If the minion lacks some of its generated values, pillar-api creates them and the merge is planned
@@ -38,8 +38,8 @@ type PlannedMerge = { plan: { merged: Merged; envs: readonly string[]; fromGener
 export async function planWithGenerated<P extends PlannedMerge>(
   request: MinionRequest,
   read: () => Promise<P>,
-  requestValues: AskGenerate,
-  call: Call,
+  requestValues: RequestGeneratedValues,
+  call: CallContext,
 ): Promise<P> {
   const firstRead = await read();
   const { merged, envs, fromGeneration } = firstRead.plan;
@@ -47,7 +47,7 @@ export async function planWithGenerated<P extends PlannedMerge>(
   if (missing === undefined) return firstRead;
   const { fault, names } = missing;
   if (!envs.includes(BASE_ENV))
-    throw faultError({
+    throw toResolveError({
       ...fault,
       reason: 'a value with "per: minion" needs "base" or "auto" in the pillarenv',
     });
@@ -62,7 +62,7 @@ export async function planWithGenerated<P extends PlannedMerge>(
   const stillMissing = refused[0] && findMissingValues(secondRead.plan.merged, request);
   if (stillMissing === undefined) return secondRead;
   const { reason } = refused.find(({ name }) => stillMissing.ofFault.includes(name)) ?? stillMissing.fault;
-  throw faultError({ ...stillMissing.fault, reason });
+  throw toResolveError({ ...stillMissing.fault, reason });
 }
 
 /**
@@ -70,21 +70,21 @@ export async function planWithGenerated<P extends PlannedMerge>(
  * those under that marker's key.
  */
 function findMissingValues(
-  merged: Merged,
+  merged: MergedRecords,
   { master, minionId }: MinionRequest,
-): { fault: Fault; names: string[]; ofFault: string[] } | undefined {
+): { fault: MarkerProblem; names: string[]; ofFault: string[] } | undefined {
   if (!hasUngeneratedReferences(merged)) return undefined;
-  const keys = new Map(neededKeys(layeredKeys(merged)).map((key) => [key.name, key]));
+  const keys = new Map(selectNeededKeys(toLayeredKeys(merged)).map((key) => [key.name, key]));
   const listMissingNames = (layers: readonly PillarRecord[]) =>
     layers.flatMap(listGeneratedNames).filter((name) => !merged.has(name));
   const names = [...new Set([...keys.values()].flatMap(({ layers }) => listMissingNames(layers)))];
   if (names.length === 0) return undefined;
   // A deep merge may override a recipe, so ask the resolver whether the value is really needed.
-  const resolver = createResolver((name) => keys.get(name), {
-    facts: factsOf(master, minionId),
+  const resolver = createOutlineResolver((name) => keys.get(name), {
+    facts: buildMinionFacts(master, minionId),
     grains: 'supposed',
   });
-  for (const key of keys.values()) if (isOutlined(key) && !isHidden(key)) resolver.resolve(key.name);
+  for (const key of keys.values()) if (hasOutlineLayer(key) && !isHiddenKey(key)) resolver.resolve(key.name);
   const [problem] = resolver.faults;
   if (!problem?.lacksGenerated) return undefined;
   const problemNames = listMissingNames(keys.get(problem.name)?.layers ?? []);
@@ -92,7 +92,7 @@ function findMissingValues(
 }
 
 /** A quick check that runs for every merge, and parses each record only once. */
-function hasUngeneratedReferences(merged: Merged): boolean {
+function hasUngeneratedReferences(merged: MergedRecords): boolean {
   const hasMissingValue = (record: PillarRecord) =>
     record.isSecret && listGeneratedNames(record).some((name) => !merged.has(name));
   for (const { winner, overrode } of merged.values())

@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { type Call, ColonnadeError, remainingMs } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, remainingMs } from '@colonnade/contracts';
 
 /**
  * Runs low-priority tasks one at a time, yielding to the event loop after each so that masters' merges are not starved.
  * After a long task, the queue pauses for as long as the task took, including sending its response.
  * @throws ColonnadeError `unavailable` if the call times out before its turn, or whatever the task throws
  */
-type LowPriorityQueue = <T>(call: Call, work: () => Promise<T>) => Promise<T>;
+type LowPriorityQueue = <T>(call: CallContext, work: () => Promise<T>) => Promise<T>;
 
 /** Tasks shorter than this are not followed by a pause. */
 const SHORT_TASK_MS = 20;

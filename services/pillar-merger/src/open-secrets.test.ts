@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, type ErrorCode, LIMITS, startCall } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { layeredKeys, mergeScopes } from '@colonnade/merge';
-import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
+import { mergeScopes, toLayeredKeys } from '@colonnade/merge';
+import { decryptSecrets, listSecretRecords, type RequestDecryption } from './open-secrets.ts';
 
 const requester = { token: 't', master: 'm1', minionId: 'web-1' };
 const call = () => startCall(1000);
@@ -30,19 +30,19 @@ function buildPillar(
 
 function listMergedSecrets(...records: PillarRecord[]) {
   const scopes = [...new Set(records.map(({ pillarenv }) => pillarenv))];
-  return secretsOf(
-    layeredKeys(mergeScopes(scopes, (scope) => records.filter((record) => record.pillarenv === scope))),
+  return listSecretRecords(
+    toLayeredKeys(mergeScopes(scopes, (scope) => records.filter((record) => record.pillarenv === scope))),
   );
 }
 
 /** A fake KMS that decrypts each item to its name. */
 function createKms(
-  transform: (items: Awaited<ReturnType<AskKms>>['items']) => Awaited<ReturnType<AskKms>>['items'] = (
-    items,
-  ) => items,
+  transform: (
+    items: Awaited<ReturnType<RequestDecryption>>['items'],
+  ) => Awaited<ReturnType<RequestDecryption>>['items'] = (items) => items,
 ) {
   const batches: string[][] = [];
-  const ask: AskKms = async ({ items }) => {
+  const ask: RequestDecryption = async ({ items }) => {
     batches.push(items.map(({ context }) => `${context.pillarenv}/${context.name}`));
     return { items: transform(items.map(({ context }) => ({ ok: true, result: `opened ${context.name}` }))) };
   };
@@ -59,7 +59,7 @@ test('overridden secrets are not decrypted', async () => {
     buildPillar('b', 's2'),
     buildPillar('c', 's2', 'z'),
   );
-  const decrypted = await openSecrets(secrets, requester, ask, call());
+  const decrypted = await decryptSecrets(secrets, requester, ask, call());
   assert.deepEqual(batches, [['s2/a', 's2/c']]);
   assert.deepEqual(
     [...decrypted].map(([{ pid }, value]) => [pid, value]),
@@ -73,7 +73,7 @@ test('overridden secrets are not decrypted', async () => {
 test('the KMS is not called if there are no secrets', async () => {
   const { ask, asked: batches } = createKms();
   assert.equal(
-    (await openSecrets(listMergedSecrets(buildPillar('a', 's1')), requester, ask, call())).size,
+    (await decryptSecrets(listMergedSecrets(buildPillar('a', 's1')), requester, ask, call())).size,
     0,
   );
   assert.deepEqual(batches, []);
@@ -85,7 +85,7 @@ test('batches stay within both KMS limits, and keep every item in order', async 
     buildPillar(`k${i}`, 's', 'x'),
   );
   assert.equal(
-    (await openSecrets(listMergedSecrets(...manySecrets), requester, ask, call())).size,
+    (await decryptSecrets(listMergedSecrets(...manySecrets), requester, ask, call())).size,
     manySecrets.length,
   );
   assert.deepEqual(
@@ -95,7 +95,7 @@ test('batches stay within both KMS limits, and keep every item in order', async 
   batches.length = 0;
   const ciphertext = 'A'.repeat(340_000);
   const largeSecrets = Array.from({ length: 20 }, (_, i) => buildPillar(`k${i}`, 's', ciphertext));
-  assert.equal((await openSecrets(listMergedSecrets(...largeSecrets), requester, ask, call())).size, 20);
+  assert.equal((await decryptSecrets(listMergedSecrets(...largeSecrets), requester, ask, call())).size, 20);
   assert.deepEqual(
     batches.flat(),
     largeSecrets.map(({ pid }) => pid),
@@ -114,27 +114,30 @@ test('a failed item, a short response or an unencrypted secret fails the whole m
   const createFailingKms = (code: ErrorCode) =>
     createKms(([first]) => [first as never, { ok: false, error: { code, message: 'no' } }]).ask;
   assert.equal(
-    await getErrorCode(openSecrets(secrets, requester, createFailingKms('decrypt_failed'), call())),
+    await getErrorCode(decryptSecrets(secrets, requester, createFailingKms('decrypt_failed'), call())),
     'kms_refused',
   );
   assert.equal(
-    await getErrorCode(openSecrets(secrets, requester, createFailingKms('key_not_configured'), call())),
+    await getErrorCode(decryptSecrets(secrets, requester, createFailingKms('key_not_configured'), call())),
     'kms_refused',
   );
   assert.equal(
-    await getErrorCode(openSecrets(secrets, requester, createFailingKms('unavailable'), call())),
+    await getErrorCode(decryptSecrets(secrets, requester, createFailingKms('unavailable'), call())),
     'kms_unavailable',
   );
   const short = createKms(([first]) => [first as never]).ask;
-  assert.equal(await getErrorCode(openSecrets(secrets, requester, short, call())), 'kms_refused');
+  assert.equal(await getErrorCode(decryptSecrets(secrets, requester, short, call())), 'kms_refused');
   const notSealed = listMergedSecrets(buildPillar('a', 's', undefined, true));
-  assert.equal(await getErrorCode(openSecrets(notSealed, requester, createKms().ask, call())), 'kms_refused');
+  assert.equal(
+    await getErrorCode(decryptSecrets(notSealed, requester, createKms().ask, call())),
+    'kms_refused',
+  );
 });
 
 test('every error from the KMS or the bus maps to one of two codes', async () => {
   const secrets = listMergedSecrets(buildPillar('a', 's', 'x'));
   const createThrowingKms =
-    (code: ErrorCode): AskKms =>
+    (code: ErrorCode): RequestDecryption =>
     async () => {
       throw new ColonnadeError(code, 'no');
     };
@@ -147,7 +150,7 @@ test('every error from the KMS or the bus maps to one of two codes', async () =>
   ];
   for (const code of outageCodes)
     assert.equal(
-      await getErrorCode(openSecrets(secrets, requester, createThrowingKms(code), call())),
+      await getErrorCode(decryptSecrets(secrets, requester, createThrowingKms(code), call())),
       'kms_unavailable',
     );
   const refusalCodes: ErrorCode[] = [
@@ -160,7 +163,7 @@ test('every error from the KMS or the bus maps to one of two codes', async () =>
   ];
   for (const code of refusalCodes)
     assert.equal(
-      await getErrorCode(openSecrets(secrets, requester, createThrowingKms(code), call())),
+      await getErrorCode(decryptSecrets(secrets, requester, createThrowingKms(code), call())),
       'kms_refused',
     );
 });

@@ -1,38 +1,39 @@
 import { isOverMaxPayload } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type ErrorCode,
+  getSealedPart,
   hasEncMarker,
   type kmsOpenForMerger,
   LIMITS,
-  restoreOrder,
-  sealedPart,
+  restoreKeyOrder,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { holdsSecrets, type LayeredKey } from '@colonnade/merge';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { type LayeredKey, needsDecryption } from '@colonnade/merge';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 
 type OpenRequest = z.output<typeof kmsOpenForMerger.request>;
 type OpenItem = OpenRequest['items'][number];
 /** Asks crypto-kms to decrypt one batch. */
-export type AskKms = (
+export type RequestDecryption = (
   request: OpenRequest,
-  call: Call,
+  call: CallContext,
 ) => Promise<z.output<typeof kmsOpenForMerger.response>>;
 
 /** The master and minion of a merge. The KMS checks the token itself. */
-export type OpenFor = { token: string; master: string; minionId: string };
+export type SecretRequester = { token: string; master: string; minionId: string };
 
 /** Room for a request's token and envelope. */
 const FRAME_BYTES = 16 * 1024;
 
 /** Returns only the secrets that the minion receives, so that overridden ones stay encrypted. */
-export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] {
+export function listSecretRecords(keys: readonly LayeredKey[]): readonly PillarRecord[] {
   const secrets: PillarRecord[] = [];
-  for (const { layers } of keys) for (const record of layers) if (holdsSecrets(record)) secrets.push(record);
+  for (const { layers } of keys)
+    for (const record of layers) if (needsDecryption(record)) secrets.push(record);
   return secrets;
 }
 
@@ -40,14 +41,14 @@ export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] 
  * Decrypts secrets, without calling crypto-kms if there are none.
  * @throws ColonnadeError `kms_unavailable` or `kms_refused` if any value cannot be decrypted
  */
-export async function openSecrets(
+export async function decryptSecrets(
   secrets: readonly PillarRecord[],
-  requester: OpenFor,
-  requestDecryption: AskKms,
-  call: Call,
+  requester: SecretRequester,
+  requestDecryption: RequestDecryption,
+  call: CallContext,
 ): Promise<ReadonlyMap<PillarRecord, Value>> {
   const decryptedValues = new Map<PillarRecord, Value>();
-  const batches = splitBatches(secrets.map((record) => ({ record, item: itemOf(record) })));
+  const batches = splitBatches(secrets.map((record) => ({ record, item: toKmsItem(record) })));
   await Promise.all(
     batches.map(async (batch) => {
       const values = await decryptBatch(
@@ -57,7 +58,8 @@ export async function openSecrets(
         call,
       );
       batch.forEach(
-        ({ record }, i) => void decryptedValues.set(record, restoreOrder(values[i] as Value, record.value)),
+        ({ record }, i) =>
+          void decryptedValues.set(record, restoreKeyOrder(values[i] as Value, record.value)),
       );
     }),
   );
@@ -66,9 +68,9 @@ export async function openSecrets(
 
 async function decryptBatch(
   items: readonly OpenItem[],
-  requester: OpenFor,
-  requestDecryption: AskKms,
-  call: Call,
+  requester: SecretRequester,
+  requestDecryption: RequestDecryption,
+  call: CallContext,
 ): Promise<readonly Value[]> {
   const request = {
     token: requester.token,
@@ -77,14 +79,14 @@ async function decryptBatch(
     items: [...items],
   };
   const reply = await requestDecryption(request, call).catch((error) => {
-    throw kmsError(toColonnadeError(error));
+    throw toKmsError(toColonnadeError(error));
   });
   if (reply.items.length !== items.length) {
     throw new ColonnadeError('kms_refused', 'crypto-kms answered with the wrong number of items');
   }
   return reply.items.map((item) => {
     if (item.ok) return item.result;
-    throw kmsError(new ColonnadeError(item.error.code as ErrorCode, item.error.message));
+    throw toKmsError(new ColonnadeError(item.error.code as ErrorCode, item.error.message));
   });
 }
 
@@ -98,7 +100,7 @@ const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** Maps transient errors to `kms_unavailable` and all others to `kms_refused`. The message keeps the original code. */
-export function kmsError(error: ColonnadeError): ColonnadeError {
+export function toKmsError(error: ColonnadeError): ColonnadeError {
   // The fault lies with a NATS setting, which the message names.
   if (isOverMaxPayload(error)) return error;
   const code = TRANSIENT_CODES.has(error.code) ? 'kms_unavailable' : 'kms_refused';
@@ -114,7 +116,7 @@ const itemCache = new WeakMap<PillarRecord, OpenItem>();
  * Converts a secret to crypto-kms's format.
  * @throws ColonnadeError `kms_refused` if it is not encrypted
  */
-export function itemOf(record: PillarRecord): OpenItem {
+export function toKmsItem(record: PillarRecord): OpenItem {
   const item = itemCache.get(record) ?? buildKmsItem(record);
   itemCache.set(record, item);
   return item;
@@ -127,7 +129,7 @@ function buildKmsItem(record: PillarRecord): OpenItem {
   const { tgtType, tgtId, pillarenv, name } = record;
   return {
     context: { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name },
-    enc: sealedPart(record.value),
+    enc: getSealedPart(record.value),
   };
 }
 
@@ -169,7 +171,7 @@ const sizeCache = new WeakMap<object, number>();
 
 function measureCiphertext(enc: Value): number {
   if (typeof enc !== 'object' || enc === null) return 0;
-  const bytes = sizeCache.get(enc) ?? canonicalBytes(enc).length;
+  const bytes = sizeCache.get(enc) ?? toCanonicalBytes(enc).length;
   sizeCache.set(enc, bytes);
   return bytes;
 }

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS, type MinionOutcome } from '@colonnade/contracts';
-import { kmsError } from './open-secrets.ts';
-import { createOutcomes, type Ended } from './outcomes.ts';
+import { toKmsError } from './open-secrets.ts';
+import { type CompletedRequest, createOutcomeReporter } from './outcomes.ts';
 
 function start() {
   const world = { nowMs: 1000, dropped: 0, waiting: [] as number[], isDown: false, whileSending() {} };
   const sent: MinionOutcome[] = [];
   const masters: string[] = [];
-  const outcomes = createOutcomes({
+  const outcomes = createOutcomeReporter({
     async ask(report) {
       if (world.isDown) throw new ColonnadeError('unavailable', 'no pillar-api');
       world.whileSending();
@@ -20,7 +20,7 @@ function start() {
     nowMs: () => world.nowMs,
   });
   const request = { master: 'm1', pillarenv: 'auto', durationMs: 1 };
-  const record = (minionId: string, overrides: Partial<Ended> = {}) =>
+  const record = (minionId: string, overrides: Partial<CompletedRequest> = {}) =>
     outcomes.note({ ...request, minionId, code: 'ok', answer: { clock: 7 }, ...overrides });
   const takeSent = () =>
     sent.splice(0).map((outcome) => `${outcome.id} ${'fault' in outcome ? outcome.fault : outcome.clock}`);
@@ -34,9 +34,9 @@ test("each minion's newest outcome is sent once, with the kind of its failure", 
   fail('fixed', new ColonnadeError('value_invalid', ''));
   note('fixed');
   fail('reference', new ColonnadeError('value_invalid', ''));
-  fail('secret', kmsError(new ColonnadeError('decrypt_failed', '')));
+  fail('secret', toKmsError(new ColonnadeError('decrypt_failed', '')));
   fail('large', new ColonnadeError('too_large', ''));
-  fail('outage', kmsError(new ColonnadeError('unavailable', '')));
+  fail('outage', toKmsError(new ColonnadeError('unavailable', '')));
   fail('denied', new ColonnadeError('forbidden', ''));
   note('late', { code: 'late' });
   note('lost', { code: 'lost', error: new ColonnadeError('redis_unavailable', '') });

@@ -1,24 +1,24 @@
 import {
   type BridgeErrorCode,
-  type Call,
+  type CallContext,
   COMPARE_EVENT,
   ColonnadeError,
   clipText,
-  type estateNoteOutcomes,
+  type estateRecordOutcomes,
   LIMITS,
-  type MinionFault,
+  type MinionFailureKind,
   type MinionOutcome,
   parseEnv,
   startCall,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
-import type { MergeAnswer } from './answer-merge.ts';
+import type { MergeResult } from './answer-merge.ts';
 import type { EntryOutcome } from './bridge/handle-entry.ts';
 import { toBridgeError } from './bridge/messages.ts';
-import type { Outcome, Request } from './salt-box/handle-message.ts';
+import type { SaltBoxOutcome, SaltBoxRequest } from './salt-box/handle-message.ts';
 
 /** How a request ended, on either channel. `answer` is set if the merge itself succeeded. */
-export type Ended = {
+export type CompletedRequest = {
   master: string;
   minionId: string;
   pillarenv: string;
@@ -27,34 +27,39 @@ export type Ended = {
   durationMs: number;
   code: 'ok' | BridgeErrorCode | 'late' | 'lost';
   error?: ColonnadeError | undefined;
-  answer?: Pick<MergeAnswer, 'clock' | 'generation'> | undefined;
+  answer?: Pick<MergeResult, 'clock' | 'generation'> | undefined;
 };
 
 /** Keeps each minion's newest outcome until pillar-api has stored it. */
-export type Outcomes = {
-  note(completion: Ended): void;
-  /** Sends the outcomes, unless the merger is busy and they can still wait. Call it every `SEND_EVERY_MS`. */
+export type OutcomeReporter = {
+  note(completion: CompletedRequest): void;
+  /** Sends the outcomes, unless the merger is busy and they can still wait. Call it every `OUTCOME_SEND_INTERVAL_MS`. */
   sendIfDue(): Promise<void>;
   /** @throws ColonnadeError `unavailable`, in which case the unsent outcomes are kept */
   send(budgetMs?: number): Promise<void>;
 };
 
 type Deps = {
-  ask(report: z.output<typeof estateNoteOutcomes.request>, call: Call): Promise<unknown>;
+  ask(report: z.output<typeof estateRecordOutcomes.request>, call: CallContext): Promise<unknown>;
   onDropped(): void;
   /** Called with the number of unsent outcomes after each round, and with 0 once the earlier ones are all sent. */
   onWaiting(count: number): void;
   nowMs?: () => number;
 };
 
-export const SEND_EVERY_MS = 2000;
+export const OUTCOME_SEND_INTERVAL_MS = 2000;
 /** With more requests than this in a round, storing their outcomes would compete with the merges. */
 const BUSY_REQUESTS = 1000;
 const MAX_POSTPONE_MS = 30_000;
 const SEND_TIMEOUT_MS = 5000;
 const MAX_TEXT_CHARS = 300;
 
-export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: Deps): Outcomes {
+export function createOutcomeReporter({
+  ask,
+  onDropped,
+  onWaiting,
+  nowMs = Date.now,
+}: Deps): OutcomeReporter {
   const unsent = new Map<string, MinionOutcome>();
   const lastServedMs = new Map<string, number>();
   /** Each master's unregistered minions since the last complete round. */
@@ -64,7 +69,7 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
   let sentUpToMs = nowMs();
 
   /** A master can make up any number of IDs, which must not crowd out the outcomes of real minions. */
-  function admitUnknownMinion({ master, minionId, register }: Ended): boolean {
+  function admitUnknownMinion({ master, minionId, register }: CompletedRequest): boolean {
     const ids = unknownMinions.get(master) ?? new Set();
     if (register === false || ids.size >= LIMITS.refusedNames) return false;
     unknownMinions.set(master, ids.add(minionId));
@@ -121,9 +126,9 @@ export function createOutcomes({ ask, onDropped, onWaiting, nowMs = Date.now }: 
 }
 
 /** Returns a channel's events, with each request's outcome also noted in `outcomes`. */
-export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>(
+export function withBridgeOutcomes<E extends { outcome(outcome: EntryOutcome): void }>(
   telemetry: E,
-  outcomes: Outcomes,
+  outcomes: OutcomeReporter,
 ): E {
   const outcome = (entryOutcome: EntryOutcome): void => {
     telemetry.outcome(entryOutcome);
@@ -138,12 +143,11 @@ export function notingBridge<E extends { outcome(outcome: EntryOutcome): void }>
   return { ...telemetry, outcome };
 }
 
-/** Like `notingBridge`, for Salt.Box's channel. */
-export function notingSaltBox<E extends { ended(request: Request, outcome: Outcome): void }>(
-  telemetry: E,
-  outcomes: Outcomes,
-): E {
-  const ended = (request: Request, outcome: Outcome): void => {
+/** Like `withBridgeOutcomes`, for Salt.Box's channel. */
+export function withSaltBoxOutcomes<
+  E extends { ended(request: SaltBoxRequest, outcome: SaltBoxOutcome): void },
+>(telemetry: E, outcomes: OutcomeReporter): E {
+  const ended = (request: SaltBoxRequest, outcome: SaltBoxOutcome): void => {
     telemetry.ended(request, outcome);
     const [{ master, asked, startedMs }, { code, error, answer }] = [request, outcome];
     if (asked instanceof ColonnadeError || code === 'other_merger') return;
@@ -156,13 +160,13 @@ export function notingSaltBox<E extends { ended(request: Request, outcome: Outco
  * A request for task pillars alone says nothing about the minion's own pillar. Nor does the refusal of a pillarenv with
  * a task in it, which is routine once the task has been canceled, has expired or was deleted.
  */
-function isTaskRequest({ pillarenv, error }: Ended): boolean {
+function isTaskRequest({ pillarenv, error }: CompletedRequest): boolean {
   if (!pillarenv.includes('task:')) return false;
   const areTasks = pillarenv.split(',').map((env) => parseEnv(env.trim()).kind === 'task');
   return error?.reason === 'foreign_pillarenv' ? areTasks.includes(true) : !areTasks.includes(false);
 }
 
-function toMinionOutcome(completion: Ended, at_ms: number): MinionOutcome {
+function toMinionOutcome(completion: CompletedRequest, at_ms: number): MinionOutcome {
   const { master, minionId: id, code, answer } = completion;
   const pillarenv = clipText(completion.pillarenv, MAX_TEXT_CHARS);
   const outcome: MinionOutcome =
@@ -180,8 +184,8 @@ const OUTAGE_CODES: ReadonlySet<BridgeErrorCode> = new Set([
   'expired',
 ]);
 
-function classifyFailure({ code: outcomeCode, error }: Ended): {
-  fault: MinionFault;
+function classifyFailure({ code: outcomeCode, error }: CompletedRequest): {
+  fault: MinionFailureKind;
   code: string;
   reason: string;
 } {

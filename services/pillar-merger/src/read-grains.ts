@@ -1,12 +1,12 @@
 import {
   type EstateView,
-  grainPathsIn,
-  grainPathsOf,
-  grainsOf,
-  layeredKeys,
-  type Merged,
-  neededKeys,
+  getInventoryGrains,
+  listGrainPaths,
+  listPillarGrainPaths,
+  type MergedRecords,
   pickGrains,
+  selectNeededKeys,
+  toLayeredKeys,
 } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 
@@ -17,20 +17,22 @@ import type { ValueObject } from '@colonnade/value';
 export function readGrains(
   view: Pick<EstateView, 'inventory'>,
   { master, minionId }: { master: string; minionId: string },
-  merged: Merged,
+  merged: MergedRecords,
 ): ValueObject | undefined {
   if (!hasGrainReferences(merged)) return undefined;
-  const paths = grainPathsOf(neededKeys(layeredKeys(merged)));
-  return paths.length === 0 ? undefined : pickGrains(grainsOf(view.inventory(master, minionId)), paths);
+  const paths = listGrainPaths(selectNeededKeys(toLayeredKeys(merged)));
+  return paths.length === 0
+    ? undefined
+    : pickGrains(getInventoryGrains(view.inventory(master, minionId)), paths);
 }
 
 /** A quick check that runs for every merge, so it avoids building the keys. */
-function hasGrainReferences(merged: Merged): boolean {
+function hasGrainReferences(merged: MergedRecords): boolean {
   for (const { winner, overrode } of merged.values())
     if (refersToGrains(winner) || overrode.some(refersToGrains)) return true;
   return false;
 }
 
-function refersToGrains(pillar: Parameters<typeof grainPathsIn>[0]): boolean {
-  return grainPathsIn(pillar).length > 0;
+function refersToGrains(pillar: Parameters<typeof listPillarGrainPaths>[0]): boolean {
+  return listPillarGrainPaths(pillar).length > 0;
 }

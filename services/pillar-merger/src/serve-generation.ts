@@ -1,21 +1,27 @@
 import {
-  type Accepted,
-  type Call,
+  type AcceptedPillar,
+  type CallContext,
   COLLECTIONS_KEY,
   ColonnadeError,
-  carryOutline,
+  copyOutline,
+  getSealedPart,
   hasEncMarker,
   hasOutline,
   parseEnv,
   type SecretSources,
-  sealedPart,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { EstateView } from '@colonnade/merge';
-import { type LayeredKey, layeredKeys, type Merged, neededKeys, resolveScopes } from '@colonnade/merge';
-import { kindOf } from '@colonnade/policies';
-import { keysOf, type Value, type ValueObject } from '@colonnade/value';
+import {
+  type LayeredKey,
+  type MergedRecords,
+  resolveScopes,
+  selectNeededKeys,
+  toLayeredKeys,
+} from '@colonnade/merge';
+import { getDefinitionKind } from '@colonnade/policies';
+import { orderedKeys, type Value, type ValueObject } from '@colonnade/value';
 
 /** Masters with `serve: generation` get the pillar that a minion's hooks accepted. Only task pillars stay live. */
 
@@ -23,13 +29,16 @@ type Minion = { master: string; minionId: string };
 /** The source name for the grains that the hooks saw. It can't collide with a pillar, whose name is never empty. */
 const GRAINS_SOURCE = '';
 /** Asks hook-runner for a minion's accepted pillar. */
-export type AskAccepted = (minion: { master: string; minion_id: string }, call: Call) => Promise<Accepted>;
+export type FetchAcceptedPillar = (
+  minion: { master: string; minion_id: string },
+  call: CallContext,
+) => Promise<AcceptedPillar>;
 
 /**
  * Whether a request for these scopes is answered from a generation. This is always false for an unregistered minion.
  * @throws ColonnadeError `forbidden` if the scopes would produce a pillar that no hook has seen
  */
-export function servesGeneration(
+export function shouldServeGeneration(
   view: EstateView,
   { master, minionId }: Minion,
   scopes: readonly string[],
@@ -50,8 +59,8 @@ export function servesGeneration(
  * Returns the data that a generation stores so that its secrets and outlines still resolve after the estate has
  * changed.
  */
-export function secretSources(merged: Merged, grains: ValueObject | undefined): SecretSources {
-  const sources: SecretSources = neededKeys(layeredKeys(merged))
+export function buildSecretSources(merged: MergedRecords, grains: ValueObject | undefined): SecretSources {
+  const sources: SecretSources = selectNeededKeys(toLayeredKeys(merged))
     .filter(({ layers }) => layers.some(({ isSecret }) => isSecret))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, strategy, layers }) => ({
@@ -74,11 +83,11 @@ export function secretSources(merged: Merged, grains: ValueObject | undefined): 
  * has no `collections`.
  * @throws ColonnadeError `forbidden` if nothing has been accepted yet, or `unavailable`
  */
-export async function acceptedKeys(
+export async function fetchAcceptedKeys(
   { master, minionId }: Minion,
-  live: Merged,
-  fetchAccepted: AskAccepted,
-  call: Call,
+  live: MergedRecords,
+  fetchAccepted: FetchAcceptedPillar,
+  call: CallContext,
 ): Promise<{
   generation: string;
   keys: LayeredKey[];
@@ -98,7 +107,7 @@ export async function acceptedKeys(
   sources.delete(GRAINS_SOURCE);
   const pillar = accepted.pillar as ValueObject;
   // Hidden names appear only in the sources.
-  const names = new Set([...keysOf(pillar), ...sources.keys()]);
+  const names = new Set([...orderedKeys(pillar), ...sources.keys()]);
   names.delete(COLLECTIONS_KEY);
   const keys = [...names].map((name): LayeredKey => {
     const value = pillar[name] ?? null;
@@ -106,7 +115,7 @@ export async function acceptedKeys(
     return { name, strategy, layers: layers.map((layer) => buildLayerRecord(name, layer, live)) };
   });
   const taskKeys = [...live]
-    .filter(([name, { winner }]) => isTaskScope(winner.pillarenv) && kindOf(name) === undefined)
+    .filter(([name, { winner }]) => isTaskScope(winner.pillarenv) && getDefinitionKind(name) === undefined)
     .map(([name, { winner }]): LayeredKey => ({ name, strategy: 'whole', layers: [winner] }));
   const byName = new Map([...keys, ...taskKeys].map((key) => [key.name, key]));
   const collections = pillar[COLLECTIONS_KEY] as string[] | undefined;
@@ -127,7 +136,7 @@ type Layer = Partial<SecretSources[number]['layers'][number]> & { value: Value }
  * Builds the record for a layer. For a secret, it prefers the estate's copy if there still is one, because only that
  * copy is rewrapped when keys rotate.
  */
-function buildLayerRecord(name: string, layer: Layer, live: Merged): PillarRecord {
+function buildLayerRecord(name: string, layer: Layer, live: MergedRecords): PillarRecord {
   const { tgt_type: tgtType = 'root', tgt_id: tgtId = '', pillarenv = '', value } = layer;
   const record = {
     ...PLACEHOLDER_METADATA,
@@ -146,7 +155,7 @@ function buildLayerRecord(name: string, layer: Layer, live: Merged): PillarRecor
   if (liveRecord === undefined) return record;
   // The live outline may hold changes that the hooks have refused.
   return hasOutline(value)
-    ? { ...record, value: carryOutline(sealedPart(liveRecord.value), value) }
+    ? { ...record, value: copyOutline(getSealedPart(liveRecord.value), value) }
     : liveRecord;
 }
 

@@ -1,8 +1,8 @@
 import { type Auditor, beginMergeRecord, openAuditor } from '@colonnade/audit';
-import { type Bus, busChecks, connectService, route } from '@colonnade/bus';
+import { type Bus, connectService, createBusChecks, createRoute } from '@colonnade/bus';
 import {
   estateGenerate,
-  estateNoteOutcomes,
+  estateRecordOutcomes,
   estateRegisterMinion,
   hooksAccepted,
   kmsJwks,
@@ -11,31 +11,31 @@ import {
   mergerCompile,
   mergerExplain,
   mergerRefresh,
-  type OwnVitals,
+  type ServiceVitals,
 } from '@colonnade/contracts';
 import { type EstateReader, openEstateReader } from '@colonnade/estate-store';
-import { placeOf } from '@colonnade/estate-store/settings';
+import { getEstateLocation } from '@colonnade/estate-store/settings';
 import { createKeySet } from '@colonnade/identity';
 import {
   createHealth,
   createMetrics,
   createOpsServer,
   type Logger,
-  type Running,
+  type RunningService,
 } from '@colonnade/service-kit';
-import { type Fitness, startFitness } from '@colonnade/service-kit/fitness';
+import { type FitnessMonitor, startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
-import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
-import type { Answering } from './answering.ts';
-import { askingTwice } from './ask-twice.ts';
-import { createRefusals, type Refusals } from './audit-records.ts';
+import { handleMergeWithRetry, type MergeDeps, registerMinion } from './answer-merge.ts';
+import type { MergeHandler } from './answering.ts';
+import { withHedgedRequests } from './ask-twice.ts';
+import { createRefusalRecorder, type RefusalRecorder } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
 import { createMemberWatch } from './bridge/members.ts';
 import type { RedisAddress } from './bridge/redis.ts';
-import { createRefusalWatch } from './bridge/redis-refusals.ts';
+import { createRedisRefusalWatch } from './bridge/redis-refusals.ts';
 import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
 import { createBundleOpener } from './bundles/open.ts';
 import { createByteBudget } from './byte-budget.ts';
@@ -46,13 +46,18 @@ import { explainMerge } from './explain.ts';
 import { createStatusForwarder, type ForwardStatus } from './forward-status.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
-import { createOutcomes, notingBridge, notingSaltBox, type Outcomes } from './outcomes.ts';
+import {
+  createOutcomeReporter,
+  type OutcomeReporter,
+  withBridgeOutcomes,
+  withSaltBoxOutcomes,
+} from './outcomes.ts';
 import { createSaltBoxListener } from './salt-box/listener.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 import { createTokenVerifier } from './verify-token.ts';
 import { createMergerVitals, type MergerVitals } from './vitals.ts';
 
-export type Merger = Running & { url: string };
+export type Merger = RunningService & { url: string };
 
 const STORE_TIMEOUT_MS = 1500;
 /** The share of `CACHE_BYTES` used for bundles. The estate cache gets the rest. */
@@ -81,7 +86,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
       [config.storeCertificateKeyFile, checkKeyPair],
     ]),
   );
-  const reader = resources.use(await openEstateReader(placeOf(config), warn));
+  const reader = resources.use(await openEstateReader(getEstateLocation(config), warn));
   const masters = createMasterWatch();
   const estate = createEstateCache({
     reader,
@@ -92,15 +97,18 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     onRead: telemetry.estateRead,
   });
   const { auditor } = resources.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
-  const refusals = resources.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
+  const refusals = resources.use(createRefusalRecorder({ auditor, onFault: telemetry.recordFailed }));
   const members = createMemberWatch(toRedisAddress(config));
-  const redisRefusals = createRefusalWatch(toRedisAddress(config), () => bridge.recovery.streams.masters);
-  const outcomes = createOutcomes({
-    ask: (report, call) => bus.request(estateNoteOutcomes, report, call),
+  const redisRefusals = createRedisRefusalWatch(
+    toRedisAddress(config),
+    () => bridge.recovery.streams.masters,
+  );
+  const outcomes = createOutcomeReporter({
+    ask: (report, call) => bus.request(estateRecordOutcomes, report, call),
     onDropped: telemetry.outcomeDropped,
     onWaiting: telemetry.outcomesWait,
   });
-  const readChannelVitals = (): OwnVitals => ({
+  const readChannelVitals = (): ServiceVitals => ({
     members: members.list(),
     bridge_fault: bridge.session.lastingFault(),
     redis_refusals: redisRefusals.list(),
@@ -121,11 +129,11 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     }),
   );
   const fitness = resources.use(
-    startFitness({
+    startFitnessMonitor({
       service: 'pillar-merger',
       hostName: config.hostName,
       channel: bus.peers,
-      checks: { store: () => reader.ping(), redis: bridge.ping, ...busChecks(bus) },
+      checks: { store: () => reader.ping(), redis: bridge.ping, ...createBusChecks(bus) },
       witness: bridge.witness,
       health,
       logger,
@@ -172,8 +180,8 @@ type BridgeDeps = {
   reader: EstateReader;
   estate: EstateCache;
   telemetry: Telemetry;
-  refusals: Refusals;
-  outcomes: Outcomes;
+  refusals: RefusalRecorder;
+  outcomes: OutcomeReporter;
   vitals: MergerVitals;
   wakeSession(): void;
   standsDown(): boolean;
@@ -181,17 +189,17 @@ type BridgeDeps = {
 
 type MergeHandlerDeps = Omit<BridgeDeps, 'reader' | 'outcomes' | 'wakeSession' | 'standsDown'>;
 
-type BridgeHandlers = Answering & { forwardStatus: ForwardStatus };
+type BridgeHandlers = MergeHandler & { forwardStatus: ForwardStatus };
 
 function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): BridgeHandlers {
   const mergeDeps = createMergeDeps(config, deps);
   return {
     budget: createByteBudget(LIMITS.mergerWorkBytes),
-    answer: (request, call, { reserve }) => answerRewrapped(request, { ...mergeDeps, reserve }, call),
+    answer: (request, call, { reserve }) => handleMergeWithRetry(request, { ...mergeDeps, reserve }, call),
     forwardStatus: createStatusForwarder({
       ...mergeDeps,
       send: (status, call) =>
-        deps.bus.request(estateNoteOutcomes, { outcomes: [], served: [], status }, call),
+        deps.bus.request(estateRecordOutcomes, { outcomes: [], served: [], status }, call),
     }),
     async recordRefusal(refusal) {
       deps.telemetry.mergeRefused(refusal.code);
@@ -205,7 +213,7 @@ function createRequestHandlers(config: MergerConfig, deps: MergeHandlerDeps): Br
  */
 function listenToSaltBox(
   config: MergerConfig,
-  handlers: Answering,
+  handlers: MergeHandler,
   { telemetry, outcomes, standsDown }: Pick<BridgeDeps, 'telemetry' | 'outcomes' | 'standsDown'>,
   resources: AsyncDisposableStack,
 ) {
@@ -222,7 +230,7 @@ function listenToSaltBox(
       concurrency: config.concurrency,
       claimIdleMs: config.claimIdleMs,
       wake: (): void => jobs.subscribe.wake(),
-      events: notingSaltBox(telemetry.saltBox, outcomes),
+      events: withSaltBoxOutcomes(telemetry.saltBox, outcomes),
     }),
   );
   const jobs = resources.use(startJobs(saltBoxJobs(listener), telemetry));
@@ -277,7 +285,7 @@ function openBridge(
     }),
     wakeSession,
     standsDown,
-    events: notingBridge(telemetry, outcomes),
+    events: withBridgeOutcomes(telemetry, outcomes),
   });
 }
 
@@ -285,7 +293,7 @@ function createMergeDeps(
   config: MergerConfig,
   { bus, auditor, estate, vitals }: MergeHandlerDeps,
 ): MergeDeps {
-  const kms = askingTwice(bus);
+  const kms = withHedgedRequests(bus);
   const keys = createKeySet({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
   return {
     estate,
@@ -314,8 +322,8 @@ function serveBus(
     readVitals,
     fitness,
   }: Pick<BridgeDeps, 'bus' | 'estate' | 'telemetry'> & {
-    readVitals(): Promise<OwnVitals>;
-    fitness: Fitness;
+    readVitals(): Promise<ServiceVitals>;
+    fitness: FitnessMonitor;
   },
   bridge: Pick<Bridge, 'addRefresh'>,
 ) {
@@ -332,11 +340,13 @@ function serveBus(
       onHandled: telemetry.handled,
     },
     [
-      route(mergerExplain, (request, call) =>
+      createRoute(mergerExplain, (request, call) =>
         queueExplanation(call, () => explainMerge(request, deps, call)),
       ),
-      route(mergerCompile, (request, call) => queueCompile(call, () => compilePillars(request, deps, call))),
-      route(mergerRefresh, async (request) => ({ entry: await bridge.addRefresh(request) })),
+      createRoute(mergerCompile, (request, call) =>
+        queueCompile(call, () => compilePillars(request, deps, call)),
+      ),
+      createRoute(mergerRefresh, async (request) => ({ entry: await bridge.addRefresh(request) })),
     ],
   );
 }

@@ -1,12 +1,12 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Logger, type Metrics, totalOf } from '@colonnade/service-kit';
+import { type Logger, type Metrics, sumCounter } from '@colonnade/service-kit';
 import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import type { StreamFault } from './bridge/functions.ts';
+import type { StreamViolation } from './bridge/functions.ts';
 import type { EntryOutcome } from './bridge/handle-entry.ts';
-import type { Entry } from './bridge/messages.ts';
-import type { Outcome, Request } from './salt-box/handle-message.ts';
-import type { Dropped } from './salt-box/listener.ts';
+import type { BridgeEntry } from './bridge/messages.ts';
+import type { SaltBoxOutcome, SaltBoxRequest } from './salt-box/handle-message.ts';
+import type { DropReason } from './salt-box/listener.ts';
 
 /** The events that an operator may want to see. Each function writes a log line and updates metrics. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -35,7 +35,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   return {
     ...createRequestTelemetry(logger, metrics, counters),
     flow: metrics.flow,
-    countRequests: () => totalOf(counters.requests),
+    countRequests: () => sumCounter(counters.requests),
     ...createSealTelemetry(metrics),
     ...createRedisTelemetry(logger, metrics),
     ...createEstateTelemetry(metrics),
@@ -107,7 +107,7 @@ function createRequestTelemetry(
     statusFailed(master: string, { code, message: reason }: ColonnadeError) {
       logger.warn({ code, master, reason }, "master's report failed");
     },
-    claimed({ master, id, deliveries }: Entry) {
+    claimed({ master, id, deliveries }: BridgeEntry) {
       claimed.inc();
       logger.info({ master, entry: id, deliveries }, 'request taken over');
     },
@@ -144,7 +144,7 @@ function createSealTelemetry(metrics: Metrics) {
   };
 }
 
-const DROP_MESSAGES: Readonly<Record<Dropped, string>> = {
+const DROP_MESSAGES: Readonly<Record<DropReason, string>> = {
   unreadable: 'it is too long, or has no valid master or reply_to',
   no_token: 'its master has no token',
   overloaded: 'too many requests are open',
@@ -179,7 +179,7 @@ function createSaltBoxTelemetry(
         { reason },
         "cannot check whether Salt.Box still answers: the merger's Redis user needs +pubsub|numsub",
       ),
-    dropped(reason: Dropped, fields: object) {
+    dropped(reason: DropReason, fields: object) {
       messages.inc({ outcome: reason });
       // A missing token is not a drop, because another merger may have it. An unreadable message is not a request.
       if (reason === 'overloaded') metrics.flow('salt_box').dropped(1, DROP_MESSAGES[reason]);
@@ -189,11 +189,14 @@ function createSaltBoxTelemetry(
         `Salt.Box request dropped: ${DROP_MESSAGES[reason]}`,
       );
     },
-    takenOver({ master }: Pick<Request, 'master'>) {
+    takenOver({ master }: Pick<SaltBoxRequest, 'master'>) {
       claimed.inc();
       getRateLimitedLogger('taken over')?.info({ master }, 'Salt.Box request taken over');
     },
-    ended({ master, startedMs }: Pick<Request, 'master' | 'startedMs'>, { code, error }: Outcome) {
+    ended(
+      { master, startedMs }: Pick<SaltBoxRequest, 'master' | 'startedMs'>,
+      { code, error }: SaltBoxOutcome,
+    ) {
       messages.inc({ outcome: code === 'other_merger' ? code : 'handled' });
       if (code === 'other_merger') return;
       const durationMs = performance.now() - startedMs;
@@ -226,7 +229,7 @@ function createRedisTelemetry(logger: Logger, metrics: Metrics) {
     ['kind'],
   );
   return {
-    streamFault({ master, kind, dropped: entries }: StreamFault) {
+    streamFault({ master, kind, dropped: entries }: StreamViolation) {
       streamRepairs.inc({ kind });
       dropped.inc({ kind }, entries);
       metrics.flow('merges', master).dropped(entries, `its stream in Redis had to be repaired (${kind})`);

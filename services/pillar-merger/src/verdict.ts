@@ -2,7 +2,7 @@
 const LASTING_FAILURE_MS = 15_000;
 
 /** Tracks whether a connection is usable, and reports each change. */
-export function createVerdict(onUsable: () => void) {
+export function createConnectionStatus(onUsable: () => void) {
   let failure: string | undefined = 'not connected yet';
   let failingSinceMs = performance.now();
   return {

@@ -1,5 +1,5 @@
-import type { BridgeKeyUse, OwnVitals, TimedBridgeKeyUse, Vitals } from '@colonnade/contracts';
-import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
+import type { BridgeKeyUse, ServiceVitals, TimedBridgeKeyUse, Vitals } from '@colonnade/contracts';
+import { createVitalsReader, parseTlsServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { MergerConfig } from './config.ts';
 
 type MasterToken = Vitals['master_tokens'][number];
@@ -13,17 +13,20 @@ export type MergerVitals = {
   noteKey(use: BridgeKeyUse): void;
   /** Forgets the master's unknown key, because it has stopped sealing its requests. */
   notePlain(master: string): void;
-  read(): Promise<OwnVitals>;
+  read(): Promise<ServiceVitals>;
 };
 
 /** A token or key that no master has used for this long is assumed to have been replaced. */
 const IN_USE_MS = 86_400_000;
 
 /** @param readChannelVitals returns the state of the bridge, and of Salt.Box's channel if the merger answers on it */
-export function createMergerVitals(config: MergerConfig, readChannelVitals: () => OwnVitals): MergerVitals {
+export function createMergerVitals(
+  config: MergerConfig,
+  readChannelVitals: () => ServiceVitals,
+): MergerVitals {
   const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
   const saltBoxServers = saltBoxUrl.startsWith('rediss:')
-    ? listServers("Salt.Box's Redis", saltBoxUrl, 6379)
+    ? parseTlsServers("Salt.Box's Redis", saltBoxUrl, 6379)
     : [];
   const readRedis = createVitalsReader({
     certificateFiles: [config.redisCaFile, config.redisCertFile, config.saltBoxRedisCaFile],
@@ -59,6 +62,6 @@ function listRedisServers({ redisUrl, redisSentinels }: MergerConfig): TlsServer
   if (!redisUrl.startsWith('rediss:')) return [];
   return (
     redisSentinels?.map((sentinel) => ({ name: 'Sentinel', ...sentinel })) ??
-    listServers('Redis', redisUrl, 6379)
+    parseTlsServers('Redis', redisUrl, 6379)
   );
 }

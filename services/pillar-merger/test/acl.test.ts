@@ -11,22 +11,22 @@ import {
   bridgeRefreshKey,
   bridgeReplyKey,
   bridgeRequestKey,
+  buildMasterAclRules,
+  buildMergerAclRules,
   LIMITS,
-  masterAclRules,
   masterRedisUser,
-  mergerAclRules,
 } from '@colonnade/contracts';
 import { connectBridge } from '@colonnade/embedded';
 import type { RedisServer } from '@colonnade/embedded/servers';
 import { toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
-import { redisForTests } from '../../../test/support/servers.ts';
+import { startTestRedis } from '../../../test/support/servers.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { addRefresh, forgetConsumer, loadFunctions } from '../src/bridge/functions.ts';
-import { removeDead } from '../src/bridge/recovery.ts';
-import { createRefusalWatch } from '../src/bridge/redis-refusals.ts';
+import { addRefresh, loadFunctions, removeIdleConsumer } from '../src/bridge/functions.ts';
+import { removeDeadConsumers } from '../src/bridge/recovery.ts';
+import { createRedisRefusalWatch } from '../src/bridge/redis-refusals.ts';
 import { createReplyStore, type StoreReply } from '../src/bridge/replies.ts';
-import { createStreams } from '../src/bridge/streams.ts';
+import { createRequestStreams } from '../src/bridge/streams.ts';
 
 const password = randomBytes(12).toString('hex');
 const OWN_STREAM = bridgeRequestKey('m1');
@@ -52,10 +52,12 @@ function connect(username: string, secret: string): Redis {
 }
 
 before(async () => {
-  server = await redisForTests({
+  server = await startTestRedis({
     aclUsers: [
-      `user pillar-merger ${mergerAclRules(password).join(' ')}`,
-      ...['m1', 'm2'].map((id) => `user ${masterRedisUser(id)} ${masterAclRules(id, password).join(' ')}`),
+      `user pillar-merger ${buildMergerAclRules(password).join(' ')}`,
+      ...['m1', 'm2'].map(
+        (id) => `user ${masterRedisUser(id)} ${buildMasterAclRules(id, password).join(' ')}`,
+      ),
     ],
   });
   merger = connect('pillar-merger', password);
@@ -226,7 +228,7 @@ test('dead mergers are removed from the group, but not the current merger or any
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'dead-busy', 'STREAMS', OWN_STREAM, '>');
   for (const name of ['dead', 'me']) await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_GROUP, name);
   const streams = { masters: ['m1'], update: async () => {}, guard: async () => {} };
-  await removeDead({ commands: merger, streams, consumer: 'me' }, 0);
+  await removeDeadConsumers({ commands: merger, streams, consumer: 'me' }, 0);
   const rows = (await admin.xinfo('CONSUMERS', OWN_STREAM, BRIDGE_GROUP)) as unknown[][];
   const names = rows.map((row) => String(row[1]));
   assert.deepEqual(
@@ -248,15 +250,15 @@ test('a consumer is removed only if it has nothing pending and has been idle lon
   await request();
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'busy', 'STREAMS', OWN_STREAM, '>');
   await merger.xgroup('CREATECONSUMER', OWN_STREAM, BRIDGE_GROUP, 'idle');
-  assert.equal(await forgetConsumer(merger, 'm1', 'busy', 0), false);
-  assert.equal(await forgetConsumer(merger, 'm1', 'idle', 60_000), false);
-  assert.equal(await forgetConsumer(merger, 'm1', 'nobody', 0), false);
-  assert.equal(await forgetConsumer(merger, 'unknown', 'idle', 0), false);
-  assert.equal(await forgetConsumer(merger, 'm1', 'idle', 0), true);
+  assert.equal(await removeIdleConsumer(merger, 'm1', 'busy', 0), false);
+  assert.equal(await removeIdleConsumer(merger, 'm1', 'idle', 60_000), false);
+  assert.equal(await removeIdleConsumer(merger, 'm1', 'nobody', 0), false);
+  assert.equal(await removeIdleConsumer(merger, 'unknown', 'idle', 0), false);
+  assert.equal(await removeIdleConsumer(merger, 'm1', 'idle', 0), true);
 });
 
 test('a deleted master is read until its stream is empty and then forgotten, unless the estate is unreadable', async () => {
-  const streams = createStreams(() => assert.fail(), 0);
+  const streams = createRequestStreams(() => assert.fail(), 0);
   const listKnownMasters = () => admin.hkeys(BRIDGE_MASTERS_KEY);
   await streams.update(merger, ['m1', 'm8', 'm9']);
   await admin.del(BRIDGE_MASTERS_KEY);
@@ -315,7 +317,7 @@ test("the mergers' password is enough to read masters' tokens and to forge repli
 
 test('a merger learns which masters Redis refuses, and nothing else from the log', async (t) => {
   const address = { url: server.url, user: 'pillar-merger', password, caFile: undefined };
-  const watch = createRefusalWatch(address, () => ['m1', 'gone', 'off']);
+  const watch = createRedisRefusalWatch(address, () => ['m1', 'gone', 'off']);
   const pollRefusals = async () => {
     await watch.look(t);
     return watch
@@ -331,7 +333,7 @@ test('a merger learns which masters Redis refuses, and nothing else from the log
     await assert.rejects(master.auth(name, 'wrong'), /WRONGPASS/u);
   assert.deepEqual(await pollRefusals(), []);
 
-  await admin.call('ACL', 'SETUSER', masterRedisUser('off'), ...masterAclRules('off', password), 'off');
+  await admin.call('ACL', 'SETUSER', masterRedisUser('off'), ...buildMasterAclRules('off', password), 'off');
   for (const id of ['gone', 'off'])
     await assert.rejects(master.auth(masterRedisUser(id), password), /WRONGPASS/u);
   await admin.acl('SETUSER', masterRedisUser('m1'), '-fcall');

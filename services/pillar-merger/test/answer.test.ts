@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { collectionTarget, firstReply, minionTarget, outcomeOf, rootTarget, startWorld } from './support.ts';
+import {
+  collectionTarget,
+  minionTarget,
+  rootTarget,
+  startWorld,
+  toPillarOrCode,
+  waitForFirstReply,
+} from './support.ts';
 
 test('a master gets the merged pillar of its minion over Redis', async () => {
   await using world = await startWorld();
@@ -19,6 +26,6 @@ test('a master gets the merged pillar of its minion over Redis', async () => {
   const merger = await world.startMerger();
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
 
-  const reply = await firstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
-  assert.deepEqual(outcomeOf(reply), { role: 'web', region: 'eu', password: 'of web-1', id: 1 });
+  const reply = await waitForFirstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+  assert.deepEqual(toPillarOrCode(reply), { role: 'web', region: 'eu', password: 'of web-1', id: 1 });
 });

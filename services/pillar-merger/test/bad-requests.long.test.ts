@@ -12,9 +12,16 @@ import {
 } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { minionTarget, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
+import {
+  type MergerTestWorld,
+  minionTarget,
+  rootTarget,
+  startWorld,
+  type TestMaster,
+  toPillarOrCode,
+} from './support.ts';
 
-let world: World;
+let world: MergerTestWorld;
 let master: TestMaster;
 let merger: ServiceProcess;
 let otherMaster: TestMaster;
@@ -54,7 +61,7 @@ async function sendRawRequest(payload: string): Promise<unknown> {
   const reply = await master.client.receive(id, LIMITS.bridgeTtlMaxMs);
   assert.ok(reply, 'no reply');
   assert.equal(reply.id, id);
-  return outcomeOf(reply);
+  return toPillarOrCode(reply);
 }
 
 const streamKey = bridgeRequestKey('salt-1');
@@ -158,7 +165,7 @@ test('invalid UTF-8, or an entry without the request field, gets bad_request', a
     const id = String(await world.admin.xadd(streamKey, '*', ...(fields as [string, Buffer])));
     const reply = await master.client.receive(id, LIMITS.bridgeTtlMaxMs);
     assert.ok(reply);
-    assert.equal(outcomeOf(reply), 'bad_request');
+    assert.equal(toPillarOrCode(reply), 'bad_request');
   }
   await assertNothingLeft();
 });
@@ -227,17 +234,18 @@ test('a deleted master gets unknown_master', async () => {
   await waitFor(
     'its stream to be read',
     async () =>
-      outcomeOf(await deletedMaster.client.ask({ minionId: 'x', pillarenv: 'auto' })) === 'unknown_minion',
+      toPillarOrCode(await deletedMaster.client.ask({ minionId: 'x', pillarenv: 'auto' })) ===
+      'unknown_minion',
   );
   await world.write({ kind: 'master.delete', id: 'salt-gone', expect: undefined });
   assert.equal(
-    outcomeOf(await deletedMaster.client.ask({ minionId: 'x', pillarenv: 'auto' })),
+    toPillarOrCode(await deletedMaster.client.ask({ minionId: 'x', pillarenv: 'auto' })),
     'unknown_master',
   );
 });
 
 test("a plain environment that the master may read is empty if the estate doesn't have it", async () => {
-  assert.deepEqual(outcomeOf(await ask('prod')), {});
+  assert.deepEqual(toPillarOrCode(await ask('prod')), {});
 });
 
 test('a reply is canonical and matches the schema', async () => {
@@ -262,7 +270,7 @@ test('MONITOR shows the token and the values of a plain master, and neither of a
       monitor.write(`AUTH ${adminUser} ${adminPassword}\r\nMONITOR\r\n`);
       await waitFor('MONITOR to start', () => commands.startsWith('+OK\r\n+OK\r\n'));
       const reply = await client.ask({ minionId: 'db-1', pillarenv: 'auto' });
-      assert.deepEqual(outcomeOf(reply), { role: 'none', password: 'of db-1' });
+      assert.deepEqual(toPillarOrCode(reply), { role: 'none', password: 'of db-1' });
       const replyCommand = `"RPUSH" "${bridgeReplyKey('salt-1', reply.id)}"`;
       const hasWholeLine = () => commands.includes(replyCommand) && commands.endsWith('\r\n');
       await waitFor('the reply in MONITOR', hasWholeLine);
@@ -285,5 +293,5 @@ test('with BRIDGE_REQUIRE_SEALED, only a sealed master gets its pillar', async (
     'an answer',
     async () => (await master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' })).ok,
   );
-  assert.equal(outcomeOf(await ask()), 'forbidden');
+  assert.equal(toPillarOrCode(await ask()), 'forbidden');
 });

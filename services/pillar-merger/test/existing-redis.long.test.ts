@@ -5,28 +5,28 @@ import { copyFile, readFile } from 'node:fs/promises';
 import net from 'node:net';
 import { pipeline } from 'node:stream';
 import { after, before, test } from 'node:test';
-import { BRIDGE_ALIVE_KEY, BRIDGE_EVENT, mergerAclRules } from '@colonnade/contracts';
+import { BRIDGE_ALIVE_KEY, BRIDGE_EVENT, buildMergerAclRules } from '@colonnade/contracts';
 import { connectBridge, type ServiceProcess } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
-import { makeAuthority } from '../../../test/support/certificates.ts';
-import { freePort } from '../../../test/support/free-port.ts';
-import { redisForTests } from '../../../test/support/servers.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
+import { startTestRedis } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   BRIDGE_PUBLIC_KEY,
-  outcomeOf,
+  type MergerTestWorld,
   rootTarget,
   startWorld,
   type TestMaster,
-  type World,
+  toPillarOrCode,
 } from './support.ts';
 
 type Server = AsyncDisposable & { port: number; admin: Redis; env: Record<string, string> };
 
 const [host, username, password] = ['127.0.0.1', 'colonnade-admin', 'of-the-company'];
 
-let world: World;
+let world: MergerTestWorld;
 let master: TestMaster;
 
 before(async () => {
@@ -38,9 +38,9 @@ before(async () => {
 after(() => world?.[Symbol.asyncDispose]());
 
 async function startServer(...config: string[]): Promise<Server> {
-  const server = await redisForTests({
+  const server = await startTestRedis({
     adminPassword: password,
-    aclUsers: [`user pillar-merger ${mergerAclRules(password).join(' ')}`],
+    aclUsers: [`user pillar-merger ${buildMergerAclRules(password).join(' ')}`],
     extraConfig: config.join('\n'),
   });
   const admin = new Redis({ host, port: server.port, username, password, protocol: 2 }).on('error', () => {});
@@ -95,7 +95,9 @@ async function waitUntilAnswered({ port }: Server): Promise<void> {
     bridgeKey: BRIDGE_PUBLIC_KEY,
   });
   await waitFor('a pillar', async () => {
-    assert.deepEqual(outcomeOf(await client.ask({ minionId: 'web-1', pillarenv: 'auto' })), { role: 'any' });
+    assert.deepEqual(toPillarOrCode(await client.ask({ minionId: 'web-1', pillarenv: 'auto' })), {
+      role: 'any',
+    });
     return true;
   });
 }
@@ -145,7 +147,7 @@ test('a Redis without CONFIG works only if the bridge must be sealed', async () 
     'rename-command CONFIG ""',
     'maxmemory-policy volatile-lru',
     'cluster-enabled yes',
-    `cluster-port ${await freePort()}`,
+    `cluster-port ${await findFreePort()}`,
   );
   await using plain = await world.startMerger(cluster.env);
   await waitForLogLine(plain, /cluster mode.*volatile-lru.*BRIDGE_REQUIRE_SEALED/u);
@@ -175,8 +177,15 @@ test("the bridge and Salt.Box's channel follow a failover behind one address", a
 
 test('presents a client certificate, and picks up its replacement', async () => {
   await using dir = await tempDir('certificates');
-  const [ca, nextCa] = [await makeAuthority(dir.path, 'ca'), await makeAuthority(dir.path, 'next')];
-  const [server, clientCert, port] = [await ca.issue('redis'), await ca.issue('merger'), await freePort()];
+  const [ca, nextCa] = [
+    await createTestAuthority(dir.path, 'ca'),
+    await createTestAuthority(dir.path, 'next'),
+  ];
+  const [server, clientCert, port] = [
+    await ca.issue('redis'),
+    await ca.issue('merger'),
+    await findFreePort(),
+  ];
   await using redis = await startServer(
     `tls-port ${port}`,
     `tls-cert-file ${server.certFile}`,

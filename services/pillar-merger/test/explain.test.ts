@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { type Bus, route } from '@colonnade/bus';
+import { type Bus, createRoute } from '@colonnade/bus';
 import {
   ColonnadeError,
   type Explanation,
@@ -14,17 +14,17 @@ import type { ServiceProcess } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  call,
   collectionTarget,
+  type MergerTestWorld,
   minionTarget,
-  outcomeOf,
   rootTarget,
+  startTestCall,
   startWorld,
   type TestMaster,
-  type World,
+  toPillarOrCode,
 } from './support.ts';
 
-let world: World;
+let world: MergerTestWorld;
 let master: TestMaster;
 let operator: Bus;
 let merger: ServiceProcess;
@@ -47,12 +47,13 @@ before(async () => {
 after(() => world[Symbol.asyncDispose]());
 
 const explain = (pillarenv: string, minion_id = 'web-1', id = 'salt-1') =>
-  operator.request(mergerExplain, { master: id, minion_id, pillarenv }, call());
-const ask = async (minionId: string) => outcomeOf(await master.client.ask({ minionId, pillarenv: 'auto' }));
+  operator.request(mergerExplain, { master: id, minion_id, pillarenv }, startTestCall());
+const ask = async (minionId: string) =>
+  toPillarOrCode(await master.client.ask({ minionId, pillarenv: 'auto' }));
 
 test('omit_values leaves out both secret and plain values', async () => {
   const request = { master: 'salt-1', minion_id: 'web-1', pillarenv: 'auto' };
-  const { keys } = await operator.request(mergerExplain, { ...request, omit_values: true }, call());
+  const { keys } = await operator.request(mergerExplain, { ...request, omit_values: true }, startTestCall());
   assert.deepEqual(
     keys.map(({ name, value, is_secret }) => [name, value, is_secret]),
     [
@@ -97,7 +98,7 @@ test('explain gives no more than the minion would get', async () => {
 
 const preview = (overrides: object, pillarenv = 'auto', id = 'web-1') => {
   const request = { master: 'salt-1', minion_id: id, pillarenv, ...overrides };
-  return operator.request(mergerExplain, request, call());
+  return operator.request(mergerExplain, request, startTestCall());
 };
 const change = (op: 'set' | 'delete', target: ResolvedTarget, name: string, is_secret = false) => {
   const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
@@ -197,7 +198,7 @@ test("a task's pillars, including its secrets, reach only its minions and end wi
   await world.addSecret(target, 'password', 'of the task');
   await world.addPillar(target, 'version', '1.2');
   const fetchPillar = async (minionId: string, pillarenv = 'base,task:k1') =>
-    outcomeOf(await master.client.ask({ minionId, pillarenv }));
+    toPillarOrCode(await master.client.ask({ minionId, pillarenv }));
   assert.deepEqual(await fetchPillar('web-1'), {
     role: 'none',
     n: 1,
@@ -225,7 +226,7 @@ test("a minion's first request registers it through pillar-api", async () => {
   assert.equal(await ask('new-1'), 'unavailable', 'nobody there to register it');
   const registrations: string[] = [];
   const api = await world.bus.as('pillar-api');
-  const registerRoute = route(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
+  const registerRoute = createRoute(estateRegisterMinion, async ({ token, master: id, minion_id }) => {
     registrations.push(minion_id);
     assert.equal(token, master.token);
     if (minion_id === 'bad-1') throw new ColonnadeError('unknown_minion', 'not this one');
@@ -246,21 +247,21 @@ test("with register: false, an unknown minion gets a new minion's pillar without
   const lookupRequest = { minionId: 'typo-1', pillarenv: 'auto', register: false };
   const registrations: unknown[] = [];
   const api = await world.bus.as('pillar-api');
-  const registerRoute = route(estateRegisterMinion, async ({ minion_id, register }) => {
+  const registerRoute = createRoute(estateRegisterMinion, async ({ minion_id, register }) => {
     registrations.push([minion_id, register]);
     return { collections: ['web', 'deleted-since'] };
   });
   const service = { name: 'pillar-api', version: '0.1.0', description: 'registers minions' } as const;
   await using _served = await api.serve(service, [registerRoute]);
   const pillar = { role: 'web', password: 'of root' };
-  assert.deepEqual(outcomeOf(await master.client.ask(lookupRequest)), pillar);
-  assert.deepEqual(outcomeOf(await master.client.ask(lookupRequest)), pillar);
+  assert.deepEqual(toPillarOrCode(await master.client.ask(lookupRequest)), pillar);
+  assert.deepEqual(toPillarOrCode(await master.client.ask(lookupRequest)), pillar);
   assert.deepEqual(registrations, [
     ['typo-1', false],
     ['typo-1', false],
   ]);
   // A registered minion gets its real pillar.
-  const knownMinionPillar = outcomeOf(await master.client.ask({ ...lookupRequest, minionId: 'web-1' }));
+  const knownMinionPillar = toPillarOrCode(await master.client.ask({ ...lookupRequest, minionId: 'web-1' }));
   assert.deepEqual(knownMinionPillar, { ...pillar, n: 1 });
   assert.equal(registrations.length, 2);
   assert.equal(await world.store.getMinion('salt-1', 'typo-1'), undefined);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { minionTarget, outcomeOf, rootTarget, startWorld } from './support.ts';
+import { minionTarget, rootTarget, startWorld, toPillarOrCode } from './support.ts';
 
 const CONCURRENCY = 8;
 
@@ -29,7 +29,7 @@ test("one master's hung requests leave room for another's, and readiness fails w
     );
   const hanging = flood(greedy.client);
   await waitFor('them to be under way', async () => (await countPending('greedy')) >= CONCURRENCY / 2);
-  for (let i = 0; i < 5; i += 1) assert.deepEqual(outcomeOf(await askPlain()), { role: 'none' });
+  for (let i = 0; i < 5; i += 1) assert.deepEqual(toPillarOrCode(await askPlain()), { role: 'none' });
 
   assert.equal(await Promise.race([...hanging, 'all still hang']), 'all still hang');
   const modestRequests = flood(modest.client);

@@ -10,9 +10,9 @@ import {
 } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
+import { type MergerTestWorld, rootTarget, startWorld, type TestMaster, toPillarOrCode } from './support.ts';
 
-let world: World;
+let world: MergerTestWorld;
 let master: TestMaster;
 let merger: ServiceProcess;
 
@@ -30,7 +30,7 @@ after(() => world[Symbol.asyncDispose]());
 /** Returns the whole pillar or an error code. */
 async function fetchOutcome(ttlMs = 2000): Promise<unknown> {
   const reply = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs });
-  return outcomeOf(reply);
+  return toPillarOrCode(reply);
 }
 
 async function isServing(): Promise<boolean> {
@@ -174,7 +174,7 @@ test('while the bus is down, no secret is decrypted and no denial goes unaudited
   await world.bus.nats.kill('SIGKILL');
   await waitForErrorCode('kms_unavailable');
   const refused = await master.client.ask({ minionId: 'web-1', pillarenv: 'staging' });
-  assert.equal(outcomeOf(refused), 'unavailable');
+  assert.equal(toPillarOrCode(refused), 'unavailable');
   await world.bus.nats.restart();
   await waitFor('an answer', isServing);
 });

@@ -4,12 +4,12 @@ import { BRIDGE_GROUP, bridgeRequestKey, LIMITS, masterRedisUser } from '@colonn
 import type { ServiceProcess } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
+import { type MergerTestWorld, rootTarget, startWorld, type TestMaster, toPillarOrCode } from './support.ts';
 
 /** These tests bypass the bridge's function, using only a master's Redis password. */
 const HOSTILE = 'salt-hostile';
 const KEY = bridgeRequestKey(HOSTILE);
-let world: World;
+let world: MergerTestWorld;
 let goodMaster: TestMaster;
 let merger: ServiceProcess;
 
@@ -30,7 +30,7 @@ async function assertGoodIsServed(): Promise<void> {
     const reply = await goodMaster.client
       .ask({ minionId: 'web-1', pillarenv: 'auto' })
       .catch(() => undefined);
-    return reply !== undefined && (outcomeOf(reply) as { role?: string }).role === 'any';
+    return reply !== undefined && (toPillarOrCode(reply) as { role?: string }).role === 'any';
   });
 }
 

@@ -8,13 +8,13 @@ import type { ServiceProcess } from '@colonnade/embedded';
 import type { Mutation } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  call,
+  type MergerTestWorld,
   minionTarget,
-  outcomeOf,
   rootTarget,
+  startTestCall,
   startWorld,
   type TestMaster,
-  type World,
+  toPillarOrCode,
 } from './support.ts';
 
 const ROOT_PILLARS = 30_000;
@@ -22,7 +22,7 @@ const ROOT_PILLARS = 30_000;
 const BLOB = 'x'.repeat(200 * 1024);
 const MINIONS = Array.from({ length: 8 }, (_, i) => `web-${i}`);
 
-let world: World;
+let world: MergerTestWorld;
 let master: TestMaster;
 let hookRunner: Bus;
 let operator: Bus;
@@ -47,12 +47,13 @@ before(async () => {
 });
 after(() => world[Symbol.asyncDispose]());
 
-const ask = async (minionId: string) => outcomeOf(await master.client.ask({ minionId, pillarenv: 'base' }));
+const ask = async (minionId: string) =>
+  toPillarOrCode(await master.client.ask({ minionId, pillarenv: 'base' }));
 const compile = (ids: readonly string[]) =>
   hookRunner.request(
     mergerCompile,
     { minions: ids.map((minion_id) => ({ master: 'salt-1', minion_id })) },
-    call(60_000),
+    startTestCall(60_000),
   );
 
 test('a response holds as many minions as fit, and further requests return the rest', async () => {
@@ -98,7 +99,7 @@ test('masters are answered during heavy compilation', async () => {
 test('an explanation that is too large for a message is refused before it is built', async () => {
   const request = { master: 'salt-1', minion_id: 'web-0', pillarenv: 'base' };
   for (const omit_values of [false, true]) {
-    await assert.rejects(operator.request(mergerExplain, { ...request, omit_values }, call()), {
+    await assert.rejects(operator.request(mergerExplain, { ...request, omit_values }, startTestCall()), {
       code: 'too_large',
       message: /^an explanation of 30000 keys takes \d{7} bytes$/u,
     });
@@ -111,7 +112,7 @@ test('256 large merges at once stay within the byte budget, and their wait count
   await world.addMinion('salt-2', 'web');
   await world.addSecret(target, 'password', 'sesame');
   await world.addPillar(target, 'blob', BLOB);
-  const askOnce = async () => outcomeOf(await client.ask({ minionId: 'web', pillarenv: 'blobs' }));
+  const askOnce = async () => toPillarOrCode(await client.ask({ minionId: 'web', pillarenv: 'blobs' }));
   await waitFor('an answer', async () => typeof (await askOnce()) === 'object');
   const readGauges = async () => {
     const text = await (await fetch(`${merger.url}/metrics`)).text();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mergerAclRules } from '@colonnade/contracts';
+import { buildMergerAclRules } from '@colonnade/contracts';
 import { startRedisWithSentinels } from '../../../test/support/redis-sentinels.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
@@ -10,7 +10,7 @@ import { createSentinel } from '../src/bridge/redis.ts';
 test('Sentinels that may only name the primary count as working, and losing every replica is noticed', async (t) => {
   await using dir = await tempDir('members');
   await using redis = await startRedisWithSentinels(dir.path, [
-    `user merger ${mergerAclRules('secret').join(' ')}`,
+    `user merger ${buildMergerAclRules('secret').join(' ')}`,
   ]);
   const hosts = redis.sentinels.map(({ host, port }) => ({ host, port }));
   const sentinels = { hosts, name: redis.name, password: redis.password };

@@ -1,12 +1,19 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
-import { route } from '@colonnade/bus';
+import { createRoute } from '@colonnade/bus';
 import { type AuditEvent, ColonnadeError, estateRegisterMinion } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { minionTarget, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
+import {
+  type MergerTestWorld,
+  minionTarget,
+  rootTarget,
+  startWorld,
+  type TestMaster,
+  toPillarOrCode,
+} from './support.ts';
 
-let world: World;
+let world: MergerTestWorld;
 let master: TestMaster;
 
 before(async () => {
@@ -70,7 +77,7 @@ test('concurrent merges with secrets each get an audit record, in fewer messages
 
 test('the record of a slow merge or refusal says when its request was received', async () => {
   const reachedMs = new Map<string, number>();
-  const registerSlowly = route(estateRegisterMinion, async ({ minion_id }) => {
+  const registerSlowly = createRoute(estateRegisterMinion, async ({ minion_id }) => {
     await delay(100);
     reachedMs.set(minion_id, Date.now());
     await delay(100);
@@ -97,7 +104,7 @@ test('a failed merge is audited too, with its code', async () => {
   await world.kms.kill('SIGKILL');
   // NATS may still route to the dead KMS. The error then comes at the deadline, and may be dropped as late.
   const reply = await waitFor('a reply', () => ask('secret-1'));
-  assert.equal(outcomeOf(reply), 'kms_unavailable');
+  assert.equal(toPillarOrCode(reply), 'kms_unavailable');
   await waitFor('its record', async () =>
     (await readMinionRecords('secret-1')).some(
       ({ responseStatus }) => responseStatus?.code === 503 && responseStatus.reason === 'kms_unavailable',
@@ -108,7 +115,7 @@ test('a failed merge is audited too, with its code', async () => {
 
 test('no merge is answered until the audit stream is back', async () => {
   await world.bus.nats.kill('SIGKILL');
-  await waitFor('unavailable', async () => outcomeOf(await ask('plain-1')) === 'unavailable');
+  await waitFor('unavailable', async () => toPillarOrCode(await ask('plain-1')) === 'unavailable');
   await world.bus.nats.restart();
   await waitFor('an answer', async () => (await ask('plain-1')).ok);
 });

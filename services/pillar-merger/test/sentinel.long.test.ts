@@ -7,22 +7,29 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
 import { connectBridge } from '@colonnade/embedded';
 import { Redis } from 'ioredis';
-import { freePort } from '../../../test/support/free-port.ts';
-import { findForTests, redisForTests } from '../../../test/support/servers.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
+import { findTestServer, startTestRedis } from '../../../test/support/servers.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { BRIDGE_PUBLIC_KEY, firstReply, outcomeOf, rootTarget, startWorld, type World } from './support.ts';
+import {
+  BRIDGE_PUBLIC_KEY,
+  type MergerTestWorld,
+  rootTarget,
+  startWorld,
+  toPillarOrCode,
+  waitForFirstReply,
+} from './support.ts';
 
 const NAME = 'colonnade-bridge';
 let dir: TempDir;
-let world: World;
+let world: MergerTestWorld;
 let sentinel: ChildProcess;
 let port: number;
 
 beforeEach(async () => {
   dir = await tempDir('sentinel');
   world = await startWorld();
-  port = await freePort();
+  port = await findFreePort();
   sentinel = await startSentinel();
 });
 afterEach(async () => {
@@ -44,7 +51,7 @@ async function startSentinel(): Promise<ChildProcess> {
     ...[`sentinel auth-user ${NAME} ${adminUser}`, `sentinel auth-pass ${NAME} ${adminPassword}`],
   ];
   await writeFile(file, `${lines.join('\n')}\n`, { mode: 0o600 });
-  const { path: binary } = await findForTests('redis');
+  const { path: binary } = await findTestServer('redis');
   const child = spawn(binary, [file, '--sentinel'], { stdio: 'ignore' });
   await once(child, 'spawn');
   return child;
@@ -62,13 +69,13 @@ async function assertFollowsFailover(signal: 'SIGKILL' | 'SIGSTOP'): Promise<voi
   await world.addPillar(rootTarget, 'role', 'any');
   const merger = await world.startMerger({
     REDIS_URL: 'redis://nowhere.invalid:1',
-    REDIS_SENTINELS: `127.0.0.1:${await freePort()}, 127.0.0.1:${port}`,
+    REDIS_SENTINELS: `127.0.0.1:${await findFreePort()}, 127.0.0.1:${port}`,
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  const reply = await firstReply(() => master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' }));
-  assert.deepEqual(outcomeOf(reply), { role: 'any' });
+  const reply = await waitForFirstReply(() => master.sealed.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+  assert.deepEqual(toPillarOrCode(reply), { role: 'any' });
 
-  await using newPrimary = await redisForTests({
+  await using newPrimary = await startTestRedis({
     aclUsers: [await readAclLine('pillar-merger'), await readAclLine(master.login.username)],
   });
   const sentinelClient = new Redis({ port, host: '127.0.0.1' });
@@ -83,8 +90,8 @@ async function assertFollowsFailover(signal: 'SIGKILL' | 'SIGSTOP'): Promise<voi
       limitMs: 60_000,
     });
     await using moved = connectBridge({ ...master.login, port: otherPort, bridgeKey: BRIDGE_PUBLIC_KEY });
-    const next = await firstReply(() => moved.ask({ minionId: 'web-1', pillarenv: 'auto' }));
-    assert.deepEqual(outcomeOf(next), { role: 'any' });
+    const next = await waitForFirstReply(() => moved.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+    assert.deepEqual(toPillarOrCode(next), { role: 'any' });
   } finally {
     admin.disconnect();
     // A frozen Redis would never respond to a client that is disconnecting.

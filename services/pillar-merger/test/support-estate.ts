@@ -4,7 +4,7 @@ import { kmsSeal, type ResolvedTarget, startCall } from '@colonnade/contracts';
 import type { EstateStore, MasterRecord, Mutation } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
 
-export const call = (budgetMs = 5000) => startCall(budgetMs);
+export const startTestCall = (budgetMs = 5000) => startCall(budgetMs);
 
 export type MasterFields = Omit<MasterRecord, 'tick'>;
 
@@ -48,7 +48,7 @@ export function createEstateWriter(store: EstateStore, api: Bus): EstateWriter {
 async function seal(api: Bus, target: ResolvedTarget, name: string, value: Value): Promise<Value> {
   const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
   const context = { tgt_type, tgt_id, pillarenv, name };
-  const [item] = (await api.request(kmsSeal, { items: [{ context, value }] }, call())).items;
+  const [item] = (await api.request(kmsSeal, { items: [{ context, value }] }, startTestCall())).items;
   if (item?.ok !== true) throw new Error('not sealed');
   return fromPlain(item.result);
 }

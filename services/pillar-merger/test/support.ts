@@ -6,17 +6,17 @@ import {
   type AuditEvent,
   BOOTSTRAP_SUB,
   type BridgeReply,
+  buildMasterAclRules,
+  buildMergerAclRules,
+  computeGrantResource,
   createBridgeKey,
   decodeAuditMessage,
   deriveGrantKey,
+  derivePublicBridgeKey,
   GRANT_AUDIENCE,
-  type GrantAct,
-  grantResource,
+  type GrantAction,
   kmsIssueMaster,
-  masterAclRules,
   masterRedisUser,
-  mergerAclRules,
-  publicBridgeKey,
 } from '@colonnade/contracts';
 import {
   type BridgeClient,
@@ -31,12 +31,12 @@ import { toPlain } from '@colonnade/value';
 import { Redis } from 'ioredis';
 import { SignJWT } from 'jose';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
-import { redisForTests } from '../../../test/support/servers.ts';
+import { startTestRedis } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { call, createEstateWriter, type EstateWriter, type MasterFields } from './support-estate.ts';
+import { createEstateWriter, type EstateWriter, type MasterFields, startTestCall } from './support-estate.ts';
 
-export { call };
+export { startTestCall };
 
 /** `client` sends plain requests. */
 export type TestMaster = {
@@ -49,7 +49,7 @@ export type TestMaster = {
 };
 
 /** Real servers, a real crypto-kms, and an estate that the test writes directly. The test starts its own mergers. */
-export type World = AsyncDisposable &
+export type MergerTestWorld = AsyncDisposable &
   EstateWriter & {
     bus: RealBus;
     redis: RedisServer;
@@ -75,9 +75,9 @@ export { collectionTarget, minionTarget, rootTarget } from '@colonnade/contracts
 
 const REDIS_USER = 'pillar-merger';
 const BRIDGE_KEY = createBridgeKey();
-export const BRIDGE_PUBLIC_KEY = publicBridgeKey(BRIDGE_KEY, 'the key');
+export const BRIDGE_PUBLIC_KEY = derivePublicBridgeKey(BRIDGE_KEY, 'the key');
 
-export async function startWorld(options: { redisConfig?: string } = {}): Promise<World> {
+export async function startWorld(options: { redisConfig?: string } = {}): Promise<MergerTestWorld> {
   const resources = new AsyncDisposableStack();
   try {
     return await buildWorld(resources, options.redisConfig ?? '');
@@ -87,12 +87,12 @@ export async function startWorld(options: { redisConfig?: string } = {}): Promis
   }
 }
 
-async function buildWorld(resources: AsyncDisposableStack, extraConfig: string): Promise<World> {
+async function buildWorld(resources: AsyncDisposableStack, extraConfig: string): Promise<MergerTestWorld> {
   const dir = resources.use(await tempDir('merger')).path;
   const bus = resources.use(await startRealBus());
   const mergerPassword = randomBytes(12).toString('hex');
-  const aclUsers = [`user ${REDIS_USER} ${mergerAclRules(mergerPassword).join(' ')}`];
-  const redis = resources.use(await redisForTests({ aclUsers, extraConfig }));
+  const aclUsers = [`user ${REDIS_USER} ${buildMergerAclRules(mergerPassword).join(' ')}`];
+  const redis = resources.use(await startTestRedis({ aclUsers, extraConfig }));
   const adminToken = `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`;
   const kms = resources.use(await startKms(dir, bus, adminToken));
   const storePath = path.join(dir, 'estate.sqlite');
@@ -103,8 +103,8 @@ async function buildWorld(resources: AsyncDisposableStack, extraConfig: string):
   const estate = createEstateWriter(store, api);
   const issueToken = async (master: string, lifetimeS = 3600) => {
     const request = { master, lifetime_s: lifetimeS };
-    const grant = await signGrant(adminToken, 'master.issue', grantResource(kmsIssueMaster, request));
-    return api.request(kmsIssueMaster, { ...request, grant }, call());
+    const grant = await signGrant(adminToken, 'master.issue', computeGrantResource(kmsIssueMaster, request));
+    return api.request(kmsIssueMaster, { ...request, grant }, startTestCall());
   };
   const bridgeKeyFile = path.join(dir, 'bridge-key');
   await writeFile(bridgeKeyFile, BRIDGE_KEY, { mode: 0o600 });
@@ -165,7 +165,7 @@ type MasterDeps = {
 function createMasters({ redis, admin, estate, issueToken, owned: resources }: MasterDeps) {
   const password = randomBytes(12).toString('hex');
   const createRedisUser = async (master: string) => {
-    await admin.call('ACL', 'SETUSER', masterRedisUser(master), ...masterAclRules(master, password));
+    await admin.call('ACL', 'SETUSER', masterRedisUser(master), ...buildMasterAclRules(master, password));
   };
   return {
     admit: createRedisUser,
@@ -206,7 +206,7 @@ async function startKms(dir: string, bus: RealBus, adminToken: string): Promise<
 }
 
 /** Signs a grant as pillar-api does while it holds the admin's token. */
-async function signGrant(apiToken: string, act: GrantAct, res: string): Promise<string> {
+async function signGrant(apiToken: string, act: GrantAction, res: string): Promise<string> {
   const iat = Math.floor(Date.now() / 1000);
   return new SignJWT({
     aud: GRANT_AUDIENCE,
@@ -236,7 +236,7 @@ async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
 }
 
 /** Returns a successful reply's pillar as plain data, or a failed reply's code. */
-export function outcomeOf(reply: BridgeReply): unknown {
+export function toPillarOrCode(reply: BridgeReply): unknown {
   return reply.ok ? toPlain(reply.pillar) : reply.error.code;
 }
 
@@ -244,11 +244,11 @@ export function outcomeOf(reply: BridgeReply): unknown {
  * Requests a merger's first reply, retrying if necessary. A merger fetches the token keys on its first request, and
  * gives up quickly if they are slow to arrive.
  */
-export function firstReply<Reply extends Parameters<typeof outcomeOf>[0]>(
+export function waitForFirstReply<Reply extends Parameters<typeof toPillarOrCode>[0]>(
   ask: () => Promise<Reply>,
 ): Promise<Reply> {
   return waitFor('the merger to have the keys', async () => {
     const reply = await ask();
-    return outcomeOf(reply) === 'kms_unavailable' ? undefined : reply;
+    return toPillarOrCode(reply) === 'kms_unavailable' ? undefined : reply;
   });
 }

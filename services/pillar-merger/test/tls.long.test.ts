@@ -2,25 +2,35 @@ import assert from 'node:assert/strict';
 import { copyFile, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
-import { makeAuthority } from '../../../test/support/certificates.ts';
-import { freePort } from '../../../test/support/free-port.ts';
+import { createTestAuthority } from '../../../test/support/certificates.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 import { startHealthApi } from '../../../test/support/health.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { authority, inDays } from '../../tls-rotator/test/pki.ts';
-import { firstReply, outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
+import { formatDaysFromNow, loadTestCa } from '../../tls-rotator/test/pki.ts';
+import {
+  type MergerTestWorld,
+  rootTarget,
+  startWorld,
+  type TestMaster,
+  toPillarOrCode,
+  waitForFirstReply,
+} from './support.ts';
 
 let dir: TempDir;
-let world: World;
+let world: MergerTestWorld;
 let master: TestMaster;
 let port: number;
 
 before(async () => {
   dir = await tempDir('tls');
-  await makeAuthority(dir.path, 'other');
-  const ca = authority(dir.path, await makeAuthority(dir.path, 'ca'));
-  const { certFile, keyFile } = ca.issue('redis', { names: ['DNS:localhost'], notAfter: inDays(2) });
-  port = await freePort();
+  await createTestAuthority(dir.path, 'other');
+  const ca = loadTestCa(dir.path, await createTestAuthority(dir.path, 'ca'));
+  const { certFile, keyFile } = ca.issue('redis', {
+    names: ['DNS:localhost'],
+    notAfter: formatDaysFromNow(2),
+  });
+  port = await findFreePort();
   const files = [`tls-cert-file ${certFile}`, `tls-key-file ${keyFile}`];
   const tls = [`tls-port ${port}`, ...files, `tls-ca-cert-file ${tempPath('ca.crt')}`, 'tls-auth-clients no'];
   world = await startWorld({ redisConfig: tls.join('\n') });
@@ -60,8 +70,8 @@ test('a merger answers over TLS with the configured CA, and tells health when th
     REDIS_CA_FILE: tempPath('ca.crt'),
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  const reply = await firstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
-  assert.deepEqual(outcomeOf(reply), { role: 'any' });
+  const reply = await waitForFirstReply(() => master.client.ask({ minionId: 'web-1', pillarenv: 'auto' }));
+  assert.deepEqual(toPillarOrCode(reply), { role: 'any' });
   // The merger briefly opens a third connection to read Redis's ACL log.
   const mergerConnections = await waitFor('two connections', async () => {
     const list = String(await world.admin.call('CLIENT', 'LIST'));
@@ -87,7 +97,7 @@ test('a certificate from a new CA is accepted without a restart', async () => {
   await rm(tempPath('trusted.crt'));
   await world.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
   await waitFor('ready again', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  const authority = await makeAuthority(dir.path, 'next');
+  const authority = await createTestAuthority(dir.path, 'next');
   const { certFile, keyFile } = await authority.issue('redis', ['DNS:localhost']);
   const files = ['tls-cert-file', certFile, 'tls-key-file', keyFile, 'tls-ca-cert-file', authority.certFile];
   await world.admin.call('CONFIG', 'SET', ...files);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { BRIDGE_GROUP, bridgeRequestKey } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { minionTarget, outcomeOf, rootTarget, startWorld } from './support.ts';
+import { minionTarget, rootTarget, startWorld, toPillarOrCode } from './support.ts';
 
 const REQUESTS = 2000;
 const MINIONS = 20;
@@ -38,7 +38,7 @@ test('when one of two mergers is killed, every request gets one correct reply or
   const slow = master.client.ask({ minionId: 'web-1', pillarenv: 'auto' });
   await delay(1.5 * CLAIM_IDLE_MS);
   await world.kms.kill('SIGCONT');
-  assert.deepEqual(outcomeOf(await slow), { role: 'any', me: 'web-1', password: 'secret of web-1' });
+  assert.deepEqual(toPillarOrCode(await slow), { role: 'any', me: 'web-1', password: 'secret of web-1' });
   for (const { logFile } of mergers) assert.doesNotMatch(await readFile(logFile, 'utf8'), /taken over/u);
 
   const ids = new Set<string>();
@@ -57,7 +57,11 @@ test('when one of two mergers is killed, every request gets one correct reply or
     assert.equal(ids.has(reply.id), false, 'an id was answered twice');
     ids.add(reply.id);
     if (reply.ok)
-      assert.deepEqual(outcomeOf(reply), { role: 'any', me: minionId, password: `secret of ${minionId}` });
+      assert.deepEqual(toPillarOrCode(reply), {
+        role: 'any',
+        me: minionId,
+        password: `secret of ${minionId}`,
+      });
     counts[reply.ok ? 'ok' : 'error'] += 1;
   };
   const key = bridgeRequestKey('salt-1');

@@ -1,10 +1,10 @@
 import { FINALIZER, ingressTlsPath, MERGE_PATCH, undefinedIfNotFound } from './kube/client.ts';
-import type { RollResult } from './nodes/plan-node.ts';
-import { hasLeftoverNodeWork, type PassDeps } from './pass.ts';
+import type { RolloutResult } from './nodes/plan-node.ts';
+import { hasLeftoverNodeWork, type ReconcileDeps } from './pass.ts';
 import type { SecretChange } from './record/recorder.ts';
-import { deleteOurs } from './secrets/write-target.ts';
-import { type IngressTls, mayWorkOnNodes, parseSpec, type Spec } from './spec.ts';
-import type { Status } from './status.ts';
+import { deleteOwnedSecret } from './secrets/write-target.ts';
+import { canWorkOnNodes, type IngressTls, type IngressTlsSpec, parseSpec } from './spec.ts';
+import type { IngressTlsStatus } from './status.ts';
 
 /** The delay between attempts to reach a node that is blocking a deletion. */
 const RETRY_MS = 5000;
@@ -14,7 +14,7 @@ const RETRY_MS = 5000;
  * created if the spec asks for that. Other Secrets are left alone.
  * @returns the milliseconds until the next check
  */
-export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<number> {
+export async function finalizeIngress(ingress: IngressTls, deps: ReconcileDeps): Promise<number> {
   const { metadata } = ingress;
   if (!metadata.finalizers?.includes(FINALIZER)) return deps.resyncMs;
   const spec = tryParseSpec(ingress);
@@ -23,7 +23,7 @@ export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<numb
     deps.telemetry.deletionWaits({ name: metadata.name, message: unfinishedRollout.message });
     return Math.max(unfinishedRollout.againMs ?? 0, RETRY_MS);
   }
-  if (spec?.deletionPolicy === 'Delete') await deleteAllOurs(ingress, spec, () => true, deps);
+  if (spec?.deletionPolicy === 'Delete') await deleteOwnedSecrets(ingress, spec, () => true, deps);
   const finalizers = metadata.finalizers.filter((name) => name !== FINALIZER);
   const body = { metadata: { resourceVersion: metadata.resourceVersion, finalizers } };
   await deps.client
@@ -40,7 +40,7 @@ export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<numb
  * Parses the spec without checking permissions, because a spec that is no longer allowed may have left Secrets behind.
  * Returns undefined for an invalid spec, which cannot have created any.
  */
-function tryParseSpec(ingress: IngressTls): Spec | undefined {
+function tryParseSpec(ingress: IngressTls): IngressTlsSpec | undefined {
   try {
     return parseSpec(ingress);
   } catch {
@@ -51,13 +51,13 @@ function tryParseSpec(ingress: IngressTls): Spec | undefined {
 /** @returns the unfinished rollout, or undefined if there is nothing to wait for */
 async function finishNodes(
   ingress: IngressTls,
-  spec: Spec,
-  { allowed, roller, stop }: PassDeps,
-): Promise<RollResult | undefined> {
+  spec: IngressTlsSpec,
+  { allowed, roller, stop }: ReconcileDeps,
+): Promise<RolloutResult | undefined> {
   const { apiServerOIDC: oidc } = spec;
-  const status = (ingress.status ?? {}) as Status;
+  const status = (ingress.status ?? {}) as IngressTlsStatus;
   if (!oidc.enabled && !hasLeftoverNodeWork(spec, status, allowed)) return undefined;
-  if (!mayWorkOnNodes(oidc, allowed)) return undefined;
+  if (!canWorkOnNodes(oidc, allowed)) return undefined;
   const jobDefaults = { source: undefined, servedSinceMs: undefined, onProgress: async () => {} };
   const job = { ingress, oidc, status, ...jobDefaults, finishOnly: true, isOutdated: () => false, stop };
   const result = await roller.roll(job);
@@ -65,11 +65,11 @@ async function finishNodes(
 }
 
 /** Deletes the Secrets that were created for this IngressTLS in the selected namespaces. */
-export async function deleteAllOurs(
+export async function deleteOwnedSecrets(
   ingress: IngressTls,
-  { secretName }: Spec,
+  { secretName }: IngressTlsSpec,
   shouldDelete: (namespace: string) => boolean,
-  { client, watches, recorder }: PassDeps,
+  { client, watches, recorder }: ReconcileDeps,
 ): Promise<void> {
   const secrets = watches.secretsNamed(secretName);
   await secrets.listed();
@@ -78,7 +78,7 @@ export async function deleteAllOurs(
   for (const [key, existing] of [...secrets.entries()]) {
     const namespace = key.split('/', 1)[0] as string;
     if (existing.createdFor !== owner || !shouldDelete(namespace)) continue;
-    if (await deleteOurs(client, { namespace, secretName, seen: existing, owner }))
+    if (await deleteOwnedSecret(client, { namespace, secretName, seen: existing, owner }))
       deletions.push({ namespace, outcome: 'deleted' });
   }
   await recorder.secretsChanged(ingress, secretName, deletions);

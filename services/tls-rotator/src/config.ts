@@ -1,9 +1,9 @@
 import { auditPolicySettings } from '@colonnade/audit';
 import {
   busSettings,
-  type ConfigOf,
+  commaSeparated,
   filePath,
-  listOf,
+  type InferConfig,
   logSettings,
   milliseconds,
   opsSettings,
@@ -12,11 +12,11 @@ import {
   readConfig,
   setting,
   wholeNumber,
-  withRule,
+  withValidation,
 } from '@colonnade/service-kit';
-import { readAddresses } from './spec.ts';
+import { parseAllowedAddresses } from './spec.ts';
 
-const folder = withRule(
+const folder = withValidation(
   plainText,
   (path) => /^(\/[A-Za-z0-9._-]+)+\/$/u.test(path),
   'has an entry that is not a folder; use a path with a slash at both ends, such as /etc/kubernetes/',
@@ -36,14 +36,14 @@ export const tlsRotatorSettings = {
   identity: optionalSetting('POD_NAME', plainText, {
     help: 'Name of this replica in the Lease. Unset: the host name',
   }),
-  sourceNamespaces: setting('ALLOWED_SOURCE_NAMESPACES', listOf(plainText, { min: 1 }), {
+  sourceNamespaces: setting('ALLOWED_SOURCE_NAMESPACES', commaSeparated(plainText, { min: 1 }), {
     help: 'Namespaces that may contain source Secrets, separated by commas',
   }),
-  pathPrefixes: setting('ALLOWED_NODE_PATHS', listOf(folder, { min: 1 }), {
+  pathPrefixes: setting('ALLOWED_NODE_PATHS', commaSeparated(folder, { min: 1 }), {
     help: 'Folders on a node that tls-rotator may write to, separated by commas',
     default: '/etc/kubernetes/',
   }),
-  nodeAddresses: optionalSetting('ALLOWED_NODE_ADDRESSES', readAddresses, {
+  nodeAddresses: optionalSetting('ALLOWED_NODE_ADDRESSES', parseAllowedAddresses, {
     help: 'Allowed node addresses and networks, separated by commas. Unset: none',
   }),
   leaseMs: setting('LEASE_MS', interval, {
@@ -75,7 +75,7 @@ export const tlsRotatorSettings = {
   ...logSettings,
 };
 
-export type TlsRotatorConfig = ConfigOf<typeof tlsRotatorSettings>;
+export type TlsRotatorConfig = InferConfig<typeof tlsRotatorSettings>;
 
 /** @throws ColonnadeError `misconfigured` listing every problem */
 export function readTlsRotatorConfig(env: Readonly<Record<string, string | undefined>>): TlsRotatorConfig {

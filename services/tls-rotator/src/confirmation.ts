@@ -1,34 +1,39 @@
-import { CONFIRM } from './kube/client.ts';
-import { type PassDeps, syncJobFor } from './pass.ts';
-import { confirmCommand } from './remedies.ts';
-import { findLoss, isFingerprintOf, type Leaf, readLeaf } from './rules/replacement.ts';
+import { CONFIRM_ANNOTATION } from './kube/client.ts';
+import { buildSyncJob, type ReconcileDeps } from './pass.ts';
+import { formatConfirmCommand } from './remedies.ts';
+import {
+  findReplacementRisk,
+  type LeafCertificate,
+  matchesFingerprint,
+  parseLeafCertificate,
+} from './rules/replacement.ts';
 import { readSource, type SourceResult } from './source.ts';
-import type { IngressTls, Spec } from './spec.ts';
-import type { Status } from './status.ts';
+import type { IngressTls, IngressTlsSpec } from './spec.ts';
+import type { IngressTlsStatus } from './status.ts';
 
 /**
  * Reads the source. If existing clients might reject its new certificate, the certificate is held back until someone
  * confirms it. `status.source` records the last accepted certificate, so a later edit to a target does not block
  * anything. Targets that appear later are checked individually during the sync. A certificate that is not valid yet is
  * checked right away, so that operators have time to react.
- * @throws ColonnadeError from `readSource` and `syncJobFor`
+ * @throws ColonnadeError from `readSource` and `buildSyncJob`
  */
 export async function readConfirmedSource(
   ingress: IngressTls,
-  spec: Spec,
-  deps: Pick<PassDeps, 'client' | 'watches' | 'allowed'>,
+  spec: IngressTlsSpec,
+  deps: Pick<ReconcileDeps, 'client' | 'watches' | 'allowed'>,
 ): Promise<SourceResult> {
   const sourceResult = await readSource(deps.client, spec);
   const source = sourceResult.ok ? sourceResult.source : sourceResult.coming;
   if (source === undefined) return sourceResult;
   const { name, annotations } = ingress.metadata;
   const { leafFingerprint, crt } = source.facts;
-  const acceptedFingerprint = (ingress.status as Status | undefined)?.source?.fingerprint;
-  const confirmation = annotations?.[CONFIRM];
+  const acceptedFingerprint = (ingress.status as IngressTlsStatus | undefined)?.source?.fingerprint;
+  const confirmation = annotations?.[CONFIRM_ANNOTATION];
   const isAccepted =
-    leafFingerprint === acceptedFingerprint || isFingerprintOf(confirmation ?? '', leafFingerprint);
+    leafFingerprint === acceptedFingerprint || matchesFingerprint(confirmation ?? '', leafFingerprint);
   if (sourceResult.ok && isAccepted) return sourceResult;
-  const job = await syncJobFor(ingress, spec, source, deps);
+  const job = await buildSyncJob(ingress, spec, source, deps);
   if (typeof job === 'string') return { ok: false, reason: 'NotPermitted', message: job };
   const targetLeaves = job.selection.targets
     .filter((namespace) => job.rivalIn(namespace) === undefined)
@@ -36,20 +41,22 @@ export async function readConfirmedSource(
   // Before the first rotation, compare against the certificates in all targets.
   const acceptedLeaf = targetLeaves.find(({ fingerprint }) => fingerprint === acceptedFingerprint);
   const currentLeaves = acceptedLeaf === undefined ? targetLeaves : [acceptedLeaf];
-  const nextLeaf = isAccepted ? undefined : readLeaf(crt);
-  const loss = nextLeaf && findLoss(currentLeaves, nextLeaf);
-  if (loss === undefined) return judgeWait(sourceResult, currentLeaves);
+  const nextLeaf = isAccepted ? undefined : parseLeafCertificate(crt);
+  const loss = nextLeaf && findReplacementRisk(currentLeaves, nextLeaf);
+  if (loss === undefined) return checkValidityGap(sourceResult, currentLeaves);
   const mismatch =
-    confirmation === undefined ? '' : ` The annotation ${CONFIRM} is not this certificate's fingerprint.`;
-  const command = confirmCommand(name, leafFingerprint);
+    confirmation === undefined
+      ? ''
+      : ` The annotation ${CONFIRM_ANNOTATION} is not this certificate's fingerprint.`;
+  const command = formatConfirmCommand(name, leafFingerprint);
   const message = `${loss}. Nothing was written.${mismatch} Correct the source, or confirm it: ${command}`;
   return { ok: false, reason: 'SourceUnconfirmed', message };
 }
 
 /** For a source that is not valid yet, reports whether the current certificates will expire before it becomes valid. */
-export function judgeWait(
+export function checkValidityGap(
   sourceResult: SourceResult,
-  currentLeaves: readonly Pick<Leaf, 'notAfterMs'>[],
+  currentLeaves: readonly Pick<LeafCertificate, 'notAfterMs'>[],
 ): SourceResult {
   if (sourceResult.ok || sourceResult.validAtMs === undefined) return sourceResult;
   const expiryMs = currentLeaves.reduce(

@@ -1,12 +1,12 @@
-import type { PassDeps } from './pass.ts';
-import { createPassJobs } from './pass-jobs.ts';
+import type { ReconcileDeps } from './pass.ts';
+import { createReconcileJobs } from './pass-jobs.ts';
 import { reconcile } from './reconcile.ts';
-import { isListed } from './secrets/selection.ts';
+import { isNamespaceListed } from './secrets/selection.ts';
 import { createHostChecker } from './served/prover.ts';
-import { judgeSpec, type Spec } from './spec.ts';
+import { type IngressTlsSpec, validateSpec } from './spec.ts';
 import { startWatches, type Watches } from './watches.ts';
 
-export type ControllerDeps = Omit<PassDeps, 'watches' | 'prover' | 'stop'> & { silenceMs: number };
+export type ControllerDeps = Omit<ReconcileDeps, 'watches' | 'prover' | 'stop'> & { silenceMs: number };
 
 export type Controller = AsyncDisposable & {
   /** Checks every IngressTLS. Call it when this replica becomes the leader. */
@@ -26,7 +26,7 @@ export function startController(deps: ControllerDeps): Controller {
     );
     return await reconcile(name, { ...deps, watches, prover: hostChecker, stop });
   };
-  const passes = createPassJobs({ runPass, exists, telemetry });
+  const passes = createReconcileJobs({ runPass, exists, telemetry });
   const hostChecker = createHostChecker(client, resyncMs, passes.wake);
   const listIngresses = () => [...watches.ingresses.entries()].map(([, ingress]) => ingress);
   const wakeAll = (): void => {
@@ -34,7 +34,7 @@ export function startController(deps: ControllerDeps): Controller {
   };
   const listSpecs = () =>
     listIngresses().flatMap((ingress) => {
-      const { spec } = judgeSpec(ingress, deps.allowed);
+      const { spec } = validateSpec(ingress, deps.allowed);
       return spec === undefined ? [] : [{ name: ingress.metadata.name, spec }];
     });
   const watches: Watches = startWatches(client, {
@@ -50,7 +50,7 @@ export function startController(deps: ControllerDeps): Controller {
       passes.wake(name);
     },
     onNamespace(namespace) {
-      for (const { name, spec } of listSpecs()) if (isListed(spec, namespace)) passes.wake(name);
+      for (const { name, spec } of listSpecs()) if (isNamespaceListed(spec, namespace)) passes.wake(name);
     },
     onSecret(secretName, namespace) {
       for (const { name, spec } of listSpecs())
@@ -71,14 +71,14 @@ export function startController(deps: ControllerDeps): Controller {
 }
 
 /** Watches only the Secrets whose names appear in a spec. */
-async function syncSecretWatches(watches: Watches, specs: readonly Spec[]): Promise<void> {
+async function syncSecretWatches(watches: Watches, specs: readonly IngressTlsSpec[]): Promise<void> {
   const names = new Set(specs.flatMap((spec) => [spec.secretName, spec.sourceSecretRef.name]));
   for (const name of names) watches.secretsNamed(name);
   await watches.keepOnly(names);
 }
 
-function involvesSecret(spec: Spec, secretName: string, namespace: string): boolean {
+function involvesSecret(spec: IngressTlsSpec, secretName: string, namespace: string): boolean {
   const { sourceSecretRef: source } = spec;
   if (source.name === secretName && source.namespace === namespace) return true;
-  return spec.secretName === secretName && isListed(spec, namespace);
+  return spec.secretName === secretName && isNamespaceListed(spec, namespace);
 }

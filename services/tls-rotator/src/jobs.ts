@@ -1,19 +1,19 @@
 // The background jobs of tls-rotator. packages/service-kit/README.md explains the fields. In addition, pass-jobs.ts
 // keeps one job per IngressTLS, which the Kubernetes watches in kube/ wake up.
 import { toColonnadeError } from '@colonnade/contracts';
-import { JITTER } from '@colonnade/service-kit/backoff';
-import type { Fitness } from '@colonnade/service-kit/fitness';
+import { STANDARD_JITTER } from '@colonnade/service-kit/backoff';
+import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { Leadership } from './kube/lease.ts';
-import type { LateBus } from './record/late-bus.ts';
+import type { DeferredBus } from './record/late-bus.ts';
 import type { Spool } from './record/spool.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type Deps = {
   leadership: Leadership;
-  fitness: Fitness;
+  fitness: FitnessMonitor;
   leaseMs: number;
-  bus: LateBus;
+  bus: DeferredBus;
   spool: Spool;
   telemetry: Telemetry;
 };
@@ -42,7 +42,7 @@ export function rotatorJobs({ leadership, fitness, leaseMs, bus, spool, telemetr
     publishSpool: {
       run: ({ signal }) => spool.drain(signal),
       finish: () => spool.drain(AbortSignal.timeout(FLUSH_MS)),
-      backoff: { firstMs: 250, maxMs: 10_000, jitter: JITTER },
+      backoff: { firstMs: 250, maxMs: 10_000, jitter: STANDARD_JITTER },
       logFailure: (error) => telemetry.publishFailed(toColonnadeError(error)),
     },
   } satisfies JobTable;

@@ -1,16 +1,16 @@
 import { toColonnadeError } from '@colonnade/contracts';
-import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
+import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backoff';
 import { type NextRound, type RunningJob, startJob } from '@colonnade/service-kit/jobs';
 import fastq from 'fastq';
 import type { Telemetry } from './telemetry.ts';
 
 /** Disposing aborts all running passes and waits for them. */
-export type PassJobs = AsyncDisposable & {
+export type ReconcileJobs = AsyncDisposable & {
   /** Runs a pass over an IngressTLS now, or as soon as its current pass finishes. */
   wake(name: string): void;
 };
 
-export type PassJobsParts = {
+export type ReconcileJobsDeps = {
   /** @returns the delay before the next pass, in milliseconds */
   runPass(name: string, stop: AbortSignal): Promise<number>;
   exists(name: string): boolean;
@@ -20,7 +20,7 @@ export type PassJobsParts = {
 const MAX_CONCURRENT_PASSES = 4;
 
 /** Keeps one job for each IngressTLS. The job of a deleted IngressTLS ends after one last pass. */
-export function createPassJobs({ runPass, exists, telemetry }: PassJobsParts): PassJobs {
+export function createReconcileJobs({ runPass, exists, telemetry }: ReconcileJobsDeps): ReconcileJobs {
   const jobs = new Map<string, RunningJob>();
   const queue = fastq.promise((round: () => Promise<NextRound>) => round(), MAX_CONCURRENT_PASSES);
   let isDisposed = false;
@@ -34,7 +34,11 @@ export function createPassJobs({ runPass, exists, telemetry }: PassJobsParts): P
       const isConflict = error.code === 'conflict';
       if (!isConflict) telemetry.passFailed({ name, error });
       failures += 1;
-      return backoffMs(failures, { firstMs: isConflict ? 50 : 500, maxMs: 60_000, jitter: JITTER });
+      return computeBackoffMs(failures, {
+        firstMs: isConflict ? 50 : 500,
+        maxMs: 60_000,
+        jitter: STANDARD_JITTER,
+      });
     };
     const runRound = async (stop: AbortSignal): Promise<NextRound> => {
       if (stop.aborted) return;

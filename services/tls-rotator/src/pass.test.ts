@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { isBegun } from './nodes/status-rows.ts';
-import { hasLeftoverNodeWork, watchChanges } from './pass.ts';
-import { type Allowed, type IngressTls, parseSpec } from './spec.ts';
+import { isNodeInProgress } from './nodes/status-rows.ts';
+import { createChangeDetector, hasLeftoverNodeWork } from './pass.ts';
+import { type Allowlist, type IngressTls, parseSpec } from './spec.ts';
 import type { NodeStatus } from './status.ts';
 
-const ALLOWED: Allowed = {
+const ALLOWED: Allowlist = {
   sourceNamespaces: ['ingress'],
   pathPrefixes: ['/etc/kubernetes/'],
   nodeAddresses: { check: () => true },
@@ -38,7 +38,7 @@ describe('work in progress', () => {
         buildRow(LATER, EARLIER),
         buildRow(EARLIER, LATER),
         buildRow(EARLIER, EARLIER),
-      ].map(isBegun),
+      ].map(isNodeInProgress),
       [false, true, true, false, false],
     );
   });
@@ -61,7 +61,7 @@ describe('work in progress', () => {
       secretsNamed: () => ({ get: () => ({ resourceVersion: version }) }),
       ingresses: { get: () => latest },
     } as never;
-    const isOutdated = watchChanges(first, spec, { watches, allowed: ALLOWED });
+    const isOutdated = createChangeDetector(first, spec, { watches, allowed: ALLOWED });
     assert.equal(isOutdated(), false);
     version = '2';
     assert.equal(isOutdated(), true);

@@ -1,30 +1,36 @@
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
-import { CONFIRM, type KubeClient, RETRY } from './kube/client.ts';
+import { CONFIRM_ANNOTATION, type KubeClient, RETRY_ANNOTATION } from './kube/client.ts';
 import type { NodeRoller } from './nodes/plan-node.ts';
-import { isBegun } from './nodes/status-rows.ts';
-import type { Recorder } from './record/recorder.ts';
-import { confirmCommand } from './remedies.ts';
-import { findLoss, isFingerprintOf, readLeaf } from './rules/replacement.ts';
-import { ownerOf, selectNamespaces } from './secrets/selection.ts';
+import { isNodeInProgress } from './nodes/status-rows.ts';
+import type { ActivityRecorder } from './record/recorder.ts';
+import { formatConfirmCommand } from './remedies.ts';
+import { findReplacementRisk, matchesFingerprint, parseLeafCertificate } from './rules/replacement.ts';
+import { findSecretOwner, selectNamespaces } from './secrets/selection.ts';
 import type { SecretSync, SyncJob } from './secrets/sync.ts';
 import type { HostChecker } from './served/prover.ts';
-import { servedVerdict } from './served/verdict.ts';
-import { GRANT, type Source } from './source.ts';
-import { type Allowed, type IngressTls, judgeSpec, mayWorkOnNodes, type Spec } from './spec.ts';
-import type { Status } from './status.ts';
+import { evaluateServed } from './served/verdict.ts';
+import { GRANT_ACCESS_HINT, type TlsSource } from './source.ts';
+import {
+  type Allowlist,
+  canWorkOnNodes,
+  type IngressTls,
+  type IngressTlsSpec,
+  validateSpec,
+} from './spec.ts';
+import type { IngressTlsStatus } from './status.ts';
 import type { Telemetry } from './telemetry.ts';
 import type { Watches } from './watches.ts';
 
-export type PassDeps = {
+export type ReconcileDeps = {
   client: KubeClient;
   watches: Watches;
   sync: SecretSync;
   roller: NodeRoller;
   prover: HostChecker;
-  allowed: Allowed;
+  allowed: Allowlist;
   isLeader: () => boolean;
   telemetry: Telemetry;
-  recorder: Recorder;
+  recorder: ActivityRecorder;
   resyncMs: number;
   namespace: string;
   /** Aborted when the rotator shuts down. */
@@ -36,21 +42,23 @@ export type PassDeps = {
  * node. The work is finished anyway, so that no node is left half done.
  */
 export function hasLeftoverNodeWork(
-  { apiServerOIDC: oidc }: Spec,
-  { nodes = [] }: Pick<Status, 'nodes'>,
-  allowed: Allowed,
+  { apiServerOIDC: oidc }: IngressTlsSpec,
+  { nodes = [] }: Pick<IngressTlsStatus, 'nodes'>,
+  allowed: Allowlist,
 ): boolean {
-  return !oidc.enabled && oidc.ssh !== undefined && nodes.some(isBegun) && mayWorkOnNodes(oidc, allowed);
+  return (
+    !oidc.enabled && oidc.ssh !== undefined && nodes.some(isNodeInProgress) && canWorkOnNodes(oidc, allowed)
+  );
 }
 
 /**
  * Returns a function that reports whether the source or spec has changed since this call. The watches see no changes
  * while the API server is down. A new spec counts only if it still gives access to the nodes.
  */
-export function watchChanges(
+export function createChangeDetector(
   { metadata: { name } }: IngressTls,
-  { sourceSecretRef: source }: Spec,
-  { watches, allowed }: { watches: Watches; allowed: Allowed },
+  { sourceSecretRef: source }: IngressTlsSpec,
+  { watches, allowed }: { watches: Watches; allowed: Allowlist },
 ): () => boolean {
   const secrets = watches.secretsNamed(source.name);
   const getVersion = () => secrets.get(`${source.namespace}/${source.name}`)?.resourceVersion;
@@ -58,14 +66,17 @@ export function watchChanges(
   const initial = { version: getVersion(), generation: getGeneration() };
   const canContinue = () => {
     const latest = watches.ingresses.get(name);
-    return latest !== undefined && judgeSpec(latest, allowed).spec?.apiServerOIDC.ssh !== undefined;
+    return latest !== undefined && validateSpec(latest, allowed).spec?.apiServerOIDC.ssh !== undefined;
   };
   return () => getVersion() !== initial.version || (getGeneration() !== initial.generation && canContinue());
 }
 
 /** Returns when all Secrets were first seen to hold exactly this source, in epoch milliseconds. */
-export function servedSince({ trust }: Status, source: Source | undefined): number | undefined {
-  if (source === undefined || trust?.fingerprint !== trustFingerprint(source)) return undefined;
+export function getServedSinceMs(
+  { trust }: IngressTlsStatus,
+  source: TlsSource | undefined,
+): number | undefined {
+  if (source === undefined || trust?.fingerprint !== getTrustFingerprint(source)) return undefined;
   return Date.parse(trust.servedSince);
 }
 
@@ -73,19 +84,22 @@ export function servedSince({ trust }: Status, source: Source | undefined): numb
  * Whether a host serves a certificate other than the source's. If so, nodes keep the old CA, which that certificate may
  * need.
  */
-export function keepsOldCa(status: Status): boolean {
-  return servedVerdict(status).reason === 'OtherCertificate';
+export function shouldKeepOldCa(status: IngressTlsStatus): boolean {
+  return evaluateServed(status).reason === 'OtherCertificate';
 }
 
 /**
  * Returns the start of the `dropOldCAAfterSeconds` period in epoch milliseconds, or undefined if the old CA must stay.
  */
-export function dropCountsFrom(status: Status, source: Source | undefined): number | undefined {
-  return keepsOldCa(status) ? undefined : servedSince(status, source);
+export function getDropDelayStartMs(
+  status: IngressTlsStatus,
+  source: TlsSource | undefined,
+): number | undefined {
+  return shouldKeepOldCa(status) ? undefined : getServedSinceMs(status, source);
 }
 
 /** Fingerprints the whole served chain, because a leaf with a different issuer needs different CAs. */
-export function trustFingerprint({ facts }: Source): string {
+export function getTrustFingerprint({ facts }: TlsSource): string {
   return facts.chainFingerprint;
 }
 
@@ -95,11 +109,11 @@ export function trustFingerprint({ facts }: Source): string {
  * @returns the job, or an explanation if the rotator is not allowed to list the Secrets
  * @throws ColonnadeError `unavailable` if the Secrets are no longer watched, or `conflict` if the spec has changed
  */
-export async function syncJobFor(
+export async function buildSyncJob(
   ingress: IngressTls,
-  spec: Spec,
-  source: Source,
-  { watches, allowed }: { watches: Watches; allowed: Allowed },
+  spec: IngressTlsSpec,
+  source: TlsSource,
+  { watches, allowed }: { watches: Watches; allowed: Allowlist },
 ): Promise<SyncJob | string> {
   const { secretName } = spec;
   const secrets = watches.secretsNamed(secretName);
@@ -107,7 +121,7 @@ export async function syncJobFor(
     await secrets.listed();
   } catch (error) {
     if (toColonnadeError(error).code !== 'forbidden') throw error;
-    return `tls-rotator is not allowed to list Secrets named ${secretName}: ${GRANT}`;
+    return `tls-rotator is not allowed to list Secrets named ${secretName}: ${GRANT_ACCESS_HINT}`;
   }
   const namespaces = [...watches.namespaces.entries()].map(([, facts]) => facts);
   const labels = new Map(namespaces.map((facts) => [facts.name, facts.labels]));
@@ -124,11 +138,11 @@ export async function syncJobFor(
     data: source.data,
     selection,
     rivalIn(namespace) {
-      const owner = ownerOf(claims, secretName, namespace, labels.get(namespace));
+      const owner = findSecretOwner(claims, secretName, namespace, labels.get(namespace));
       return owner === ingress.metadata.name ? undefined : owner;
     },
     whyKeep: createHostGuard(ingress, source),
-    retry: ingress.metadata.annotations?.[RETRY],
+    retry: ingress.metadata.annotations?.[RETRY_ANNOTATION],
     targets: {
       get: (namespace) => secrets.get(`${namespace}/${secretName}`),
       note: (secret) => secrets.note(secret),
@@ -141,23 +155,26 @@ export async function syncJobFor(
  */
 function createHostGuard(
   { metadata: { name, annotations } }: IngressTls,
-  { facts }: Source,
+  { facts }: TlsSource,
 ): SyncJob['whyKeep'] {
-  const nextLeaf = readLeaf(facts.crt);
-  if (nextLeaf === undefined || isFingerprintOf(annotations?.[CONFIRM] ?? '', nextLeaf.fingerprint))
+  const nextLeaf = parseLeafCertificate(facts.crt);
+  if (
+    nextLeaf === undefined ||
+    matchesFingerprint(annotations?.[CONFIRM_ANNOTATION] ?? '', nextLeaf.fingerprint)
+  )
     return undefined;
-  const remedy = `Exclude the namespace, correct the source, or confirm it: ${confirmCommand(name, nextLeaf.fingerprint)}`;
+  const remedy = `Exclude the namespace, correct the source, or confirm it: ${formatConfirmCommand(name, nextLeaf.fingerprint)}`;
   return (currentLeaf) => {
-    const loss = findLoss([currentLeaf], nextLeaf);
+    const loss = findReplacementRisk([currentLeaf], nextLeaf);
     return loss && `${loss}. This Secret was not written. ${remedy}`;
   };
 }
 
 /** An IngressTLS that was rejected or is being deleted claims no Secrets. */
-function toSecretClaim(ingress: IngressTls, allowed: Allowed) {
+function toSecretClaim(ingress: IngressTls, allowed: Allowlist) {
   const { metadata } = ingress;
   if (metadata.deletionTimestamp !== undefined) return undefined;
-  const { spec } = judgeSpec(ingress, allowed);
+  const { spec } = validateSpec(ingress, allowed);
   const { name, creationTimestamp = '' } = metadata;
   return spec && { ...spec, name, createdAtMs: Date.parse(creationTimestamp) };
 }

@@ -1,24 +1,30 @@
-import { cleanUp, deleteAllOurs } from './clean-up.ts';
+import { deleteOwnedSecrets, finalizeIngress } from './clean-up.ts';
 import { readConfirmedSource } from './confirmation.ts';
 import { FINALIZER, ingressTlsPath, MERGE_PATCH } from './kube/client.ts';
-import type { RollResult } from './nodes/plan-node.ts';
+import type { RolloutResult } from './nodes/plan-node.ts';
 import {
-  dropCountsFrom,
+  buildSyncJob,
+  createChangeDetector,
+  getDropDelayStartMs,
+  getServedSinceMs,
+  getTrustFingerprint,
   hasLeftoverNodeWork,
-  keepsOldCa,
-  type PassDeps,
-  servedSince,
-  syncJobFor,
-  trustFingerprint,
-  watchChanges,
+  type ReconcileDeps,
+  shouldKeepOldCa,
 } from './pass.ts';
 import { withRemedy } from './remedies.ts';
-import { dropAt } from './rules/rollout.ts';
+import { getOldCaDropTime } from './rules/rollout.ts';
 import type { SyncJob, SyncResult } from './secrets/sync.ts';
-import type { Source, SourceResult } from './source.ts';
-import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
-import { nextConditions, nowInSeconds, type Status, sameStatus, statusPatch } from './status.ts';
-import { judge, type PassResult } from './verdicts.ts';
+import type { SourceResult, TlsSource } from './source.ts';
+import { type IngressTls, type IngressTlsSpec, validateSpec } from './spec.ts';
+import {
+  buildStatusPatch,
+  computeConditions,
+  getKubeTimestamp,
+  type IngressTlsStatus,
+  isSameStatus,
+} from './status.ts';
+import { computeStatus, type ReconcileResult } from './verdicts.ts';
 
 const SOON_MS = 100;
 
@@ -28,31 +34,31 @@ const SOON_MS = 100;
  * @returns the maximum delay before the next pass, in milliseconds
  * @throws ColonnadeError such as `unavailable` if the pass should be retried
  */
-export async function reconcile(name: string, deps: PassDeps): Promise<number> {
+export async function reconcile(name: string, deps: ReconcileDeps): Promise<number> {
   const { watches, resyncMs } = deps;
   const ingress = watches.ingresses.get(name);
   if (ingress === undefined || !deps.isLeader()) return resyncMs;
   await Promise.all([watches.namespaces.synced, watches.ingresses.synced]);
-  if (ingress.metadata.deletionTimestamp !== undefined) return cleanUp(ingress, deps);
+  if (ingress.metadata.deletionTimestamp !== undefined) return finalizeIngress(ingress, deps);
   if (!ingress.metadata.finalizers?.includes(FINALIZER)) await addFinalizer(ingress, deps);
   const passResult = await runPass(ingress, deps);
   const status = await writeStatus(watches.ingresses.get(name) ?? ingress, passResult, deps);
   deps.telemetry.passEnded(name);
   // Dropping the old CA may be overdue by now.
-  if (keepsOldCa((ingress.status ?? {}) as Status) && !keepsOldCa(status)) return SOON_MS;
+  if (shouldKeepOldCa((ingress.status ?? {}) as IngressTlsStatus) && !shouldKeepOldCa(status)) return SOON_MS;
   return Math.min(passResult.againMs ?? resyncMs, resyncMs);
 }
 
-async function runPass(ingress: IngressTls, deps: PassDeps): Promise<PassResult> {
-  const status = (ingress.status ?? {}) as Status;
-  const { spec, refused } = judgeSpec(ingress, deps.allowed);
+async function runPass(ingress: IngressTls, deps: ReconcileDeps): Promise<ReconcileResult> {
+  const status = (ingress.status ?? {}) as IngressTlsStatus;
+  const { spec, refused } = validateSpec(ingress, deps.allowed);
   if (refused !== undefined) return { refused };
   const sourceResult = await readConfirmedSource(ingress, spec, deps);
   const source = sourceResult.ok ? sourceResult.source : undefined;
-  const servedSinceMs = servedSince(status, source);
-  const isOutdated = watchChanges(ingress, spec, deps);
+  const servedSinceMs = getServedSinceMs(status, source);
+  const isOutdated = createChangeDetector(ingress, spec, deps);
   const nodes = await rollNodes(ingress, deps, { spec, found: sourceResult, source, status, isOutdated });
-  const base: PassResult = {
+  const base: ReconcileResult = {
     paused: spec.paused,
     verify: spec.verify,
     source: sourceResult,
@@ -66,7 +72,7 @@ async function runPass(ingress: IngressTls, deps: PassDeps): Promise<PassResult>
     );
   if (!sourceResult.ok || spec.paused || (enabled && nodes?.state !== 'done')) return base;
   if (servedSinceMs === undefined && status.trust !== undefined) await clearTrust(ingress, deps);
-  const job = await syncJobFor(ingress, spec, sourceResult.source, deps);
+  const job = await buildSyncJob(ingress, spec, sourceResult.source, deps);
   if (typeof job === 'string') return { ...base, denied: job };
   const secrets = await syncSecrets(ingress, spec, job, deps);
   const namespaces = job.selection.targets.filter((namespace) => job.rivalIn(namespace) === undefined);
@@ -89,21 +95,21 @@ async function runPass(ingress: IngressTls, deps: PassDeps): Promise<PassResult>
 
 async function rollNodes(
   ingress: IngressTls,
-  deps: PassDeps,
+  deps: ReconcileDeps,
   job: {
-    spec: Spec;
+    spec: IngressTlsSpec;
     found: SourceResult;
-    source: Source | undefined;
-    status: Status;
+    source: TlsSource | undefined;
+    status: IngressTlsStatus;
     isOutdated: () => boolean;
   },
-): Promise<RollResult | undefined> {
+): Promise<RolloutResult | undefined> {
   const { spec, found, source, status, isOutdated } = job;
   const { enabled } = spec.apiServerOIDC;
   const { roller, isLeader, watches, stop } = deps;
   if (!enabled && !hasLeftoverNodeWork(spec, status, deps.allowed)) return undefined;
   const finishOnly = !enabled || spec.paused || source === undefined || !isLeader();
-  const onProgress = async (nodes: RollResult) => {
+  const onProgress = async (nodes: RolloutResult) => {
     const latest = watches.ingresses.get(ingress.metadata.name) ?? ingress;
     // The API server that is restarting may be the one we talk to. If the write fails, the next pass updates the
     // status.
@@ -115,7 +121,7 @@ async function rollNodes(
     ingress,
     oidc: spec.apiServerOIDC,
     source,
-    servedSinceMs: dropCountsFrom(status, source),
+    servedSinceMs: getDropDelayStartMs(status, source),
     finishOnly,
     status,
     onProgress,
@@ -126,9 +132,9 @@ async function rollNodes(
 
 async function syncSecrets(
   ingress: IngressTls,
-  spec: Spec,
+  spec: IngressTlsSpec,
   job: SyncJob,
-  deps: PassDeps,
+  deps: ReconcileDeps,
 ): Promise<SyncResult> {
   const { sync, recorder } = deps;
   const { secretName } = spec;
@@ -136,7 +142,7 @@ async function syncSecrets(
   await recorder.secretsChanged(ingress, secretName, result.written);
   if (spec.deletionPolicy === 'Delete') {
     const targetNamespaces = new Set([...job.selection.targets, ...job.selection.terminating]);
-    await deleteAllOurs(ingress, spec, (namespace) => !targetNamespaces.has(namespace), deps);
+    await deleteOwnedSecrets(ingress, spec, (namespace) => !targetNamespaces.has(namespace), deps);
   }
   return result;
 }
@@ -146,14 +152,14 @@ async function syncSecrets(
  * on. Otherwise, if the source were reverted, it would appear to have been served all along, and the new certificate's
  * CA would be dropped immediately.
  */
-function clearTrust(ingress: IngressTls, deps: PassDeps): Promise<void> {
+function clearTrust(ingress: IngressTls, deps: ReconcileDeps): Promise<void> {
   return patchStatus(ingress, { trust: null }, deps);
 }
 
 async function patchStatus(
   { metadata }: IngressTls,
   status: object,
-  { client, watches }: PassDeps,
+  { client, watches }: ReconcileDeps,
 ): Promise<void> {
   const path = ingressTlsPath(metadata.name, 'status');
   const body = { status };
@@ -161,20 +167,20 @@ async function patchStatus(
 }
 
 function computeTrustStatus(
-  spec: Spec,
-  source: Source,
+  spec: IngressTlsSpec,
+  source: TlsSource,
   secrets: SyncResult,
   servedSinceMs: number | undefined,
-): PassResult['trust'] {
+): ReconcileResult['trust'] {
   const { failed, contested } = secrets.counts;
   // Keep the old CA while any Secret may still hold the old certificate.
   if (failed + contested > 0 && servedSinceMs === undefined) return undefined;
   const sinceMs = servedSinceMs ?? Math.floor(Date.now() / 1000) * 1000;
   const { enabled, dropOldCAAfterSeconds } = spec.apiServerOIDC;
-  const base = { fingerprint: trustFingerprint(source), servedSince: new Date(sinceMs).toISOString() };
+  const base = { fingerprint: getTrustFingerprint(source), servedSince: new Date(sinceMs).toISOString() };
   if (!enabled) return base;
   const nowMs = Date.now();
-  const dropAtMs = dropAt({
+  const dropAtMs = getOldCaDropTime({
     source: '',
     servedSinceMs: sinceMs,
     dropAfterMs: dropOldCAAfterSeconds * 1000,
@@ -189,7 +195,7 @@ function computeTrustStatus(
   };
 }
 
-async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassDeps): Promise<void> {
+async function addFinalizer({ metadata }: IngressTls, { client, watches }: ReconcileDeps): Promise<void> {
   const finalizers = [...(metadata.finalizers ?? []), FINALIZER];
   const body = { metadata: { resourceVersion: metadata.resourceVersion, finalizers } };
   watches.ingresses.note(
@@ -198,18 +204,27 @@ async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassD
 }
 
 /** Writes the status if it has changed, and emits events for the changes. */
-async function writeStatus(ingress: IngressTls, passResult: PassResult, deps: PassDeps): Promise<Status> {
-  const before = (ingress.status ?? {}) as Status;
+async function writeStatus(
+  ingress: IngressTls,
+  passResult: ReconcileResult,
+  deps: ReconcileDeps,
+): Promise<IngressTlsStatus> {
+  const before = (ingress.status ?? {}) as IngressTlsStatus;
   const generation = ingress.metadata.generation ?? 0;
-  const { fields, verdicts } = judge(before, passResult);
+  const { fields, verdicts } = computeStatus(before, passResult);
   const verdictsWithRemedy = withRemedy(verdicts, ingress, deps.namespace);
-  const conditions = nextConditions(before.conditions ?? [], verdictsWithRemedy, generation, nowInSeconds());
-  const after: Status = { ...fields, observedGeneration: generation, conditions };
+  const conditions = computeConditions(
+    before.conditions ?? [],
+    verdictsWithRemedy,
+    generation,
+    getKubeTimestamp(),
+  );
+  const after: IngressTlsStatus = { ...fields, observedGeneration: generation, conditions };
   const stages = passResult.source?.ok ? passResult.source.source.facts.stages : undefined;
   deps.telemetry.statusIs({ name: ingress.metadata.name, status: after, stages });
-  const isSame = sameStatus(before, after);
+  const isSame = isSameStatus(before, after);
   if (isSame && !passResult.secrets?.written.length) return after;
-  if (!isSame) await patchStatus(ingress, statusPatch(before, after), deps);
+  if (!isSame) await patchStatus(ingress, buildStatusPatch(before, after), deps);
   // Events report the counts from this pass.
   const reportedStatus =
     passResult.secrets === undefined ? after : { ...after, targets: passResult.secrets.counts };

@@ -1,8 +1,8 @@
-import { CONFIRM, RETRY } from './kube/client.ts';
-import type { IngressTls, Spec } from './spec.ts';
-import type { ConditionType, Verdict } from './status.ts';
+import { CONFIRM_ANNOTATION, RETRY_ANNOTATION } from './kube/client.ts';
+import type { IngressTls, IngressTlsSpec } from './spec.ts';
+import type { ConditionType, ConditionVerdict } from './status.ts';
 
-type Verdicts = Record<ConditionType, Verdict>;
+type Verdicts = Record<ConditionType, ConditionVerdict>;
 
 /** Leaves room for the command in the 1,000 characters of an Event. */
 const MAX_CAUSE_CHARS = 600;
@@ -21,14 +21,14 @@ export function withRemedy(verdicts: Verdicts, ingress: IngressTls, namespace: s
 }
 
 /** Returns the command that confirms a certificate that some clients may reject. */
-export function confirmCommand(name: string, fingerprint: string): string {
-  return `kubectl annotate ingresstls ${name} ${CONFIRM}=${fingerprint} --overwrite`;
+export function formatConfirmCommand(name: string, fingerprint: string): string {
+  return `kubectl annotate ingresstls ${name} ${CONFIRM_ANNOTATION}=${fingerprint} --overwrite`;
 }
 
 function describeRemedy(reason: string, { metadata: { name }, spec }: IngressTls, namespace: string): string {
   // The API server has filled in the defaults of the CRD.
-  const { sourceSecretRef: source, secretName, apiServerOIDC: oidc } = spec as Partial<Spec>;
-  const retryCommand = `kubectl annotate ingresstls ${name} ${RETRY}="$(date)" --overwrite`;
+  const { sourceSecretRef: source, secretName, apiServerOIDC: oidc } = spec as Partial<IngressTlsSpec>;
+  const retryCommand = `kubectl annotate ingresstls ${name} ${RETRY_ANNOTATION}="$(date)" --overwrite`;
   const editCommand = `kubectl edit ingresstls ${name}`;
   const formatStoreCommand = (ref: { name: string; key: string } | undefined) =>
     `kubectl -n ${namespace} create secret generic ${ref?.name} --from-file=${ref?.key}=FILE --dry-run=client -o yaml | kubectl replace -f -`;

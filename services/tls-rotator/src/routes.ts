@@ -1,7 +1,7 @@
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
   ColonnadeError,
-  TLS_PLAN_STEPS,
+  MAX_TLS_PLAN_STEPS,
   type TlsPlan,
   type TlsReport,
   type TlsStep,
@@ -11,13 +11,19 @@ import {
 } from '@colonnade/contracts';
 import { readConfirmedSource } from './confirmation.ts';
 import { readCurrentIngresses } from './kube/current-ingresses.ts';
-import { dropCountsFrom, keepsOldCa, type PassDeps, servedSince, syncJobFor } from './pass.ts';
-import { dropAt } from './rules/rollout.ts';
-import type { Source } from './source.ts';
-import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
-import type { Status } from './status.ts';
+import {
+  buildSyncJob,
+  getDropDelayStartMs,
+  getServedSinceMs,
+  type ReconcileDeps,
+  shouldKeepOldCa,
+} from './pass.ts';
+import { getOldCaDropTime } from './rules/rollout.ts';
+import type { TlsSource } from './source.ts';
+import { type IngressTls, type IngressTlsSpec, validateSpec } from './spec.ts';
+import type { IngressTlsStatus } from './status.ts';
 
-type RouteDeps = Pick<PassDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'roller'> & {
+type RouteDeps = Pick<ReconcileDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'roller'> & {
   leader: () => string | undefined;
 };
 
@@ -25,7 +31,7 @@ type RouteDeps = Pick<PassDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'rol
 export function createRoutes(deps: RouteDeps): Route[] {
   const { client, watches, leader } = deps;
   return [
-    route(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
+    createRoute(tlsStatus, async ({ name, served, outdated: wantsReason }) => {
       const { ingresses, outdated } = await readCurrentIngresses(client, watches.ingresses);
       const matches = ingresses.filter(({ metadata }) => name === undefined || metadata.name === name);
       if (name !== undefined && matches.length === 0)
@@ -42,11 +48,11 @@ export function createRoutes(deps: RouteDeps): Route[] {
       // The Lease cannot be confirmed either, and this keeps older callers from reporting success.
       return { leader: null, items, ...(wantsReason ? { outdated } : {}) };
     }),
-    route(tlsPlan, async ({ name }) => planPass(findIngress(deps, name), deps)),
+    createRoute(tlsPlan, async ({ name }) => planPass(findIngress(deps, name), deps)),
   ];
 }
 
-type PlanDeps = Pick<PassDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'roller'>;
+type PlanDeps = Pick<ReconcileDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'roller'>;
 type PlanBody = Omit<TlsPlan, 'name' | 'steps_left_off'>;
 
 const EMPTY_PLAN: PlanBody = { blocked: null, steps: [], nodes_done: 0, targets: {}, failures: [] };
@@ -61,8 +67,8 @@ async function planPass(ingress: IngressTls, deps: PlanDeps): Promise<TlsPlan> {
   return {
     name: ingress.metadata.name,
     ...plan,
-    steps: steps.slice(0, TLS_PLAN_STEPS),
-    steps_left_off: Math.max(0, steps.length - TLS_PLAN_STEPS),
+    steps: steps.slice(0, MAX_TLS_PLAN_STEPS),
+    steps_left_off: Math.max(0, steps.length - MAX_TLS_PLAN_STEPS),
   };
 }
 
@@ -73,14 +79,14 @@ async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<PlanBody> {
   });
   if (ingress.metadata.deletionTimestamp !== undefined)
     return buildBlockedPlan('Deleting', 'the IngressTLS is being deleted');
-  const { spec, refused } = judgeSpec(ingress, deps.allowed);
+  const { spec, refused } = validateSpec(ingress, deps.allowed);
   if (refused !== undefined) return { ...EMPTY_PLAN, blocked: refused };
   const sourceResult = await readConfirmedSource(ingress, spec, deps);
   if (!sourceResult.ok) return buildBlockedPlan(sourceResult.reason, sourceResult.message);
   const { source } = sourceResult;
-  const status = (ingress.status ?? {}) as Status;
+  const status = (ingress.status ?? {}) as IngressTlsStatus;
   const nodes = await planNodes(ingress, deps, { spec, source, status });
-  const job = await syncJobFor(ingress, spec, source, deps);
+  const job = await buildSyncJob(ingress, spec, source, deps);
   if (typeof job === 'string') return buildBlockedPlan('NotPermitted', job);
   const secrets = deps.sync.plan(job);
   const changes = secrets.changes.map(({ namespace, does }): TlsStep => {
@@ -103,12 +109,12 @@ type NodesPlan = { steps: readonly TlsStep[]; done: number; blocked: PlanBody['b
 async function planNodes(
   ingress: IngressTls,
   { roller }: PlanDeps,
-  { spec, source, status }: { spec: Spec; source: Source; status: Status },
+  { spec, source, status }: { spec: IngressTlsSpec; source: TlsSource; status: IngressTlsStatus },
 ): Promise<NodesPlan> {
   const { apiServerOIDC: oidc } = spec;
   if (!oidc.enabled) return { steps: [], done: 0, blocked: null };
   try {
-    const job = { ingress, oidc, source, servedSinceMs: dropCountsFrom(status, source), status };
+    const job = { ingress, oidc, source, servedSinceMs: getDropDelayStartMs(status, source), status };
     const { steps, stopped } = await roller.plan(job);
     const rows = steps.flatMap(({ name, does, why }): TlsStep[] =>
       does === 'done' ? [] : [{ kind: 'node', name, does, why }],
@@ -131,16 +137,25 @@ async function planNodes(
   }
 }
 
-function planOldCaDrop({ apiServerOIDC: oidc }: Spec, source: Source, status: Status): TlsStep[] {
+function planOldCaDrop(
+  { apiServerOIDC: oidc }: IngressTlsSpec,
+  source: TlsSource,
+  status: IngressTlsStatus,
+): TlsStep[] {
   if (!oidc.enabled) return [];
   const seconds = oidc.dropOldCAAfterSeconds;
-  const servedSinceMs = servedSince(status, source);
+  const servedSinceMs = getServedSinceMs(status, source);
   const buildSteps = (reason: string): TlsStep[] => [
     { kind: 'old-ca', name: 'every node', does: 'drop', why: reason },
   ];
   if (servedSinceMs === undefined) return buildSteps(`${seconds} s after every Secret has changed`);
-  if (keepsOldCa(status)) return buildSteps('not while a host serves another certificate');
-  const dropAtMs = dropAt({ source: '', servedSinceMs, dropAfterMs: seconds * 1000, nowMs: Date.now() });
+  if (shouldKeepOldCa(status)) return buildSteps('not while a host serves another certificate');
+  const dropAtMs = getOldCaDropTime({
+    source: '',
+    servedSinceMs,
+    dropAfterMs: seconds * 1000,
+    nowMs: Date.now(),
+  });
   return dropAtMs === undefined ? [] : buildSteps(`at ${new Date(dropAtMs).toISOString()}`);
 }
 
@@ -177,7 +192,7 @@ function toTlsReport({ metadata, spec, status = {} }: IngressTls): TlsReport {
     nodes = [],
     trust,
     observedGeneration = 0,
-  } = status as Status;
+  } = status as IngressTlsStatus;
   return {
     name: metadata.name,
     paused,
@@ -211,7 +226,7 @@ function toTlsReport({ metadata, spec, status = {} }: IngressTls): TlsReport {
 
 /** Lists the certificates that the ingress hosts and the API servers presented. */
 function listServedCertificates({ status = {} }: IngressTls): NonNullable<TlsReport['served']> {
-  const { served, nodes = [] } = status as Status;
+  const { served, nodes = [] } = status as IngressTlsStatus;
   const { hosts = [], matching = 0, other = 0, unreachable = 0 } = served ?? {};
   return {
     hosts: [...hosts],

@@ -7,9 +7,9 @@ import {
   createOpsServer,
   type Logger,
   type Metrics,
-  type Running,
+  type RunningService,
 } from '@colonnade/service-kit';
-import { startFitness } from '@colonnade/service-kit/fitness';
+import { startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { VERSION } from '@colonnade/service-kit/version';
 import { withReadiness } from '@colonnade/service-kit/vitals';
@@ -19,15 +19,15 @@ import { rotatorJobs } from './jobs.ts';
 import { createKubeClient, type KubeClient } from './kube/client.ts';
 import { createLeadership, type Leadership } from './kube/lease.ts';
 import { createNodeRoller } from './nodes/roller.ts';
-import { createLateBus } from './record/late-bus.ts';
-import { createRecorder, type Recorder } from './record/recorder.ts';
+import { createDeferredBus } from './record/late-bus.ts';
+import { type ActivityRecorder, createActivityRecorder } from './record/recorder.ts';
 import { openSpool, type Spool, type SpoolItem } from './record/spool.ts';
 import { createRoutes } from './routes.ts';
 import { createSecretSync } from './secrets/sync.ts';
-import type { Allowed } from './spec.ts';
+import type { Allowlist } from './spec.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 
-export type TlsRotator = Running & { url: string };
+export type TlsRotator = RunningService & { url: string };
 export type TlsRotatorDeps = { logger: Logger };
 
 const LEASE_NAME = 'tls-rotator';
@@ -54,12 +54,12 @@ export async function createTlsRotator(
   const { opsHost: host, opsPort: port } = config;
   const ops = resources.use(await createOpsServer({ host, port, health, metrics, logger }));
   const client = resources.use(createKubeClient(config.kubeconfigFile));
-  const bus = resources.use(createLateBus(config, logger, metrics));
+  const bus = resources.use(createDeferredBus(config, logger, metrics));
   const spool: Spool = await openSpool(config.spoolDir, bus.publish, telemetry, () =>
     jobs.publishSpool.wake(),
   );
   const recorder = openRecorder(config, { spool, client, telemetry, logger, metrics, started: resources });
-  const allowed: Allowed = {
+  const allowed: Allowlist = {
     sourceNamespaces: config.sourceNamespaces,
     pathPrefixes: config.pathPrefixes,
     nodeAddresses: config.nodeAddresses ?? { check: () => false },
@@ -72,7 +72,7 @@ export async function createTlsRotator(
   };
   const checks = { watches: checkWatches };
   const fitness = resources.use(
-    startFitness({
+    startFitnessMonitor({
       service: SERVICE.name,
       hostName: config.hostName,
       channel: bus.peers,
@@ -135,7 +135,7 @@ type Deps = {
 function openRecorder(
   config: TlsRotatorConfig,
   { spool, client, telemetry, logger, metrics, started }: Deps,
-): Recorder {
+): ActivityRecorder {
   // A record counts as stored once it is in the spool, which delivers it to NATS later.
   const spoolBus = {
     publishDurable: async (item: SpoolItem) => {
@@ -148,7 +148,7 @@ function openRecorder(
     openAuditor({ bus: spoolBus, service: 'tls-rotator', config, logger, metrics }),
   );
   const username = `system:serviceaccount:${config.namespace}:tls-rotator`;
-  return createRecorder({ client, spool, auditor, username, failed: telemetry.recordingFailed });
+  return createActivityRecorder({ client, spool, auditor, username, failed: telemetry.recordingFailed });
 }
 
 function setUpLeadership(

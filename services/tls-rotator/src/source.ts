@@ -1,10 +1,10 @@
 import { toColonnadeError } from '@colonnade/contracts';
-import { type KubeClient, type Secret, secretPath, undefinedIfNotFound } from './kube/client.ts';
-import { checkSource, type Fault, type SourceFacts } from './rules/certificates.ts';
+import { type KubeClient, type KubeSecret, secretPath, undefinedIfNotFound } from './kube/client.ts';
+import { checkSource, type SourceFacts, type SourceProblem } from './rules/certificates.ts';
 import type { TargetData } from './secrets/write-target.ts';
-import type { Spec } from './spec.ts';
+import type { IngressTlsSpec } from './spec.ts';
 
-export type Source = {
+export type TlsSource = {
   facts: SourceFacts;
   /** The validated fields in base64. Targets receive exactly these bytes. */
   data: TargetData;
@@ -12,7 +12,7 @@ export type Source = {
 };
 
 export type SourceResult =
-  | { ok: true; source: Source }
+  | { ok: true; source: TlsSource }
   | {
       ok: false;
       reason: string;
@@ -20,7 +20,7 @@ export type SourceResult =
       /** When the source will become valid, in epoch milliseconds. */
       validAtMs?: number;
       /** The source as it will be at `validAtMs`. */
-      coming?: Source;
+      coming?: TlsSource;
       /** Whether a target's certificate expires before `validAtMs`. */
       leavesGap?: boolean;
     };
@@ -29,17 +29,17 @@ export type SourceResult =
  * Reads and validates the source Secret. Its contents are not kept beyond one pass.
  * @throws ColonnadeError such as `unavailable` if the API server cannot provide the source
  */
-export async function readSource(client: KubeClient, spec: Spec): Promise<SourceResult> {
+export async function readSource(client: KubeClient, spec: IngressTlsSpec): Promise<SourceResult> {
   const { namespace, name } = spec.sourceSecretRef;
   const secretRef = `${namespace}/${name}`;
-  const secret = await client.request<Secret>('GET', secretPath(namespace, name)).catch((error) => {
+  const secret = await client.request<KubeSecret>('GET', secretPath(namespace, name)).catch((error) => {
     return toColonnadeError(error).code === 'forbidden' ? 'forbidden' : undefinedIfNotFound(error);
   });
   if (secret === 'forbidden')
     return {
       ok: false,
       reason: 'SourceForbidden',
-      message: `tls-rotator is not allowed to read ${secretRef}: ${GRANT}`,
+      message: `tls-rotator is not allowed to read ${secretRef}: ${GRANT_ACCESS_HINT}`,
     };
   if (secret === undefined || secret.metadata.deletionTimestamp !== undefined)
     return { ok: false, reason: 'SourceMissing', message: `there is no Secret ${secretRef}` };
@@ -47,11 +47,11 @@ export async function readSource(client: KubeClient, spec: Spec): Promise<Source
 }
 
 /** The advice to give when the API server denies access to a Secret. */
-export const GRANT = "add that Secret to tls-rotator's ClusterRole (rbac.yaml)";
+export const GRANT_ACCESS_HINT = "add that Secret to tls-rotator's ClusterRole (rbac.yaml)";
 
 function validateSourceSecret(
-  { data = {} }: Secret,
-  { apiServerOIDC }: Spec,
+  { data = {} }: KubeSecret,
+  { apiServerOIDC }: IngressTlsSpec,
   secretRef: string,
 ): SourceResult {
   const { enabled, caKey, writeKey } = apiServerOIDC;
@@ -93,11 +93,11 @@ function validateSourceSecret(
   };
 }
 
-function describeProblems(problems: readonly Fault[]): string {
+function describeProblems(problems: readonly SourceProblem[]): string {
   return problems.map(({ check, reason }) => `${check}: ${reason}`).join('; ');
 }
 
-function buildSource(facts: SourceFacts): Source {
+function buildSource(facts: SourceFacts): TlsSource {
   const encode = (text: string) => Buffer.from(text).toString('base64');
   const targets = { 'tls.crt': encode(facts.crt), 'tls.key': encode(facts.key) };
   return { facts, data: targets, caKey: facts.extraKey };

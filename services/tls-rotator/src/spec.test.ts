@@ -3,16 +3,16 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { type Allowed, readSpec, zSpec } from './spec.ts';
+import { type Allowlist, parseAllowedSpec, zIngressTlsSpec } from './spec.ts';
 
-const ALLOWED: Allowed = {
+const ALLOWED: Allowlist = {
   sourceNamespaces: ['ingress'],
   pathPrefixes: ['/etc/kubernetes/'],
   nodeAddresses: { check: (address) => address === '10.0.0.1' },
 };
 const ssh = { keySecretRef: { name: 'k' }, knownHostsSecretRef: { name: 'h' } };
 const read = (oidc: object, namespace = 'ingress') =>
-  readSpec(
+  parseAllowedSpec(
     {
       metadata: { name: 'x', uid: 'u', resourceVersion: '1' },
       spec: {
@@ -55,7 +55,7 @@ test('a spec is checked against what the settings allow', () => {
 
 test('a selector keeps a label named __proto__, because dropping it would select every namespace', () => {
   const matchLabels = JSON.parse('{"__proto__":"a"}');
-  const spec = zSpec.parse({
+  const spec = zIngressTlsSpec.parse({
     sourceSecretRef: { namespace: 'a', name: 'b' },
     namespaceSelector: { matchLabels },
   });
@@ -96,7 +96,7 @@ test('crd.yaml has exactly the fields, defaults and limits of the spec', async (
   const file = new URL('../../../infra/kubernetes/tls-rotator/crd.yaml', import.meta.url);
   const [{ schema }] = parse(await readFile(file, 'utf8')).spec.versions;
   compare(
-    z.toJSONSchema(zSpec, { io: 'input', unrepresentable: 'any' }) as Schema,
+    z.toJSONSchema(zIngressTlsSpec, { io: 'input', unrepresentable: 'any' }) as Schema,
     schema.openAPIV3Schema.properties.spec,
     'spec',
   );

@@ -1,7 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import { posix } from 'node:path';
 import { ColonnadeError, toColonnadeError, zStringMap } from '@colonnade/contracts';
-import { listOf, networkAddress } from '@colonnade/service-kit';
+import { commaSeparated, networkAddress } from '@colonnade/service-kit';
 import { z } from 'zod';
 import type { KubeObject } from './kube/client.ts';
 
@@ -107,7 +107,7 @@ const zOidc = z
   .transform((oidc) => (oidc.enabled ? { ...oidc, ssh: oidc.ssh ?? zSsh.parse({}) } : oidc));
 
 /** The spec of an IngressTLS. crd.yaml has the same fields and defaults, and may be stricter. */
-export const zSpec = z.strictObject({
+export const zIngressTlsSpec = z.strictObject({
   sourceSecretRef: z.strictObject({ namespace: zNamespace, name: zName }),
   secretName: zName.default('ingress-tls'),
   namespaces: z
@@ -125,15 +125,15 @@ export const zSpec = z.strictObject({
   apiServerOIDC: zOidc.prefault({}),
 });
 
-export type Spec = z.infer<typeof zSpec>;
-export type OidcSpec = Spec['apiServerOIDC'];
+export type IngressTlsSpec = z.infer<typeof zIngressTlsSpec>;
+export type OidcSpec = IngressTlsSpec['apiServerOIDC'];
 export type IngressTls = KubeObject & { spec: unknown; status?: unknown };
 
 /**
  * The limits that the operator places on every IngressTLS. Without them, an IngressTLS is as powerful as root on the
  * control plane.
  */
-export type Allowed = {
+export type Allowlist = {
   sourceNamespaces: readonly string[];
   pathPrefixes: readonly string[];
   nodeAddresses: { check(address: string): boolean };
@@ -143,7 +143,7 @@ export type Allowed = {
  * Parses the spec, applies its defaults, and checks it against what the rotator's settings allow.
  * @throws ColonnadeError `unprocessable`, or `forbidden` naming the setting that would allow it
  */
-export function readSpec(object: IngressTls, allowed: Allowed): Spec {
+export function parseAllowedSpec(object: IngressTls, allowed: Allowlist): IngressTlsSpec {
   const spec = parseSpec(object);
   const { namespace } = spec.sourceSecretRef;
   if (!allowed.sourceNamespaces.includes(namespace))
@@ -153,15 +153,15 @@ export function readSpec(object: IngressTls, allowed: Allowed): Spec {
 }
 
 /** Why something was refused, as a machine-readable reason and a human-readable message. */
-export type Refusal = { reason: string; message: string };
+export type RotationRefusal = { reason: string; message: string };
 
-/** Like `readSpec`, but returns a refusal instead of throwing. */
-export function judgeSpec(
+/** Like `parseAllowedSpec`, but returns a refusal instead of throwing. */
+export function validateSpec(
   object: IngressTls,
-  allowed: Allowed,
-): { spec: Spec; refused?: undefined } | { spec?: undefined; refused: Refusal } {
+  allowed: Allowlist,
+): { spec: IngressTlsSpec; refused?: undefined } | { spec?: undefined; refused: RotationRefusal } {
   try {
-    return { spec: readSpec(object, allowed) };
+    return { spec: parseAllowedSpec(object, allowed) };
   } catch (error) {
     const { code, message } = toColonnadeError(error);
     return { refused: { reason: code === 'forbidden' ? 'NotAllowed' : 'SpecInvalid', message } };
@@ -172,8 +172,8 @@ export function judgeSpec(
  * Parses the spec and applies its defaults, without checking whether it is allowed.
  * @throws ColonnadeError `unprocessable`
  */
-export function parseSpec(object: IngressTls): Spec {
-  const result = zSpec.safeParse(object.spec);
+export function parseSpec(object: IngressTls): IngressTlsSpec {
+  const result = zIngressTlsSpec.safeParse(object.spec);
   if (!result.success) {
     const problems = result.error.issues
       .slice(0, 10)
@@ -187,9 +187,9 @@ export function parseSpec(object: IngressTls): Spec {
  * Checks that the spec's node paths and addresses are allowed.
  * @throws ColonnadeError `unprocessable`, `forbidden`
  */
-function assertNodeWorkAllowed(oidc: OidcSpec, allowed: Allowed): void {
+function assertNodeWorkAllowed(oidc: OidcSpec, allowed: Allowlist): void {
   const { writeKey, restart, nodes } = oidc;
-  const file = caFileOf(oidc);
+  const file = getCaFilePath(oidc);
   const writtenPaths = writeKey.enabled ? [file, writeKey.path] : [file];
   for (const path of [...writtenPaths, restart.manifestPath]) assertPathAllowed(path, allowed);
   if (writeKey.enabled && writeKey.path === file)
@@ -198,11 +198,11 @@ function assertNodeWorkAllowed(oidc: OidcSpec, allowed: Allowed): void {
       'spec.apiServerOIDC.writeKey.path is the same as the CA file: choose another path',
     );
   for (const path of writtenPaths) assertPathNotReserved(path, restart.manifestPath);
-  for (const { address } of nodes.list ?? []) requireAddress(address, allowed);
+  for (const { address } of nodes.list ?? []) assertAddressAllowed(address, allowed);
 }
 
 /** Whether `assertNodeWorkAllowed` would pass. */
-export function mayWorkOnNodes(oidc: OidcSpec, allowed: Allowed): boolean {
+export function canWorkOnNodes(oidc: OidcSpec, allowed: Allowlist): boolean {
   try {
     assertNodeWorkAllowed(oidc, allowed);
     return true;
@@ -223,22 +223,22 @@ function assertPathNotReserved(path: string, manifestPath: string): void {
 }
 
 /** Returns the path of the node file that holds the CA: a bundle, or a configuration that embeds it. */
-export function caFileOf({ destCAPath, reload }: OidcSpec): string {
+export function getCaFilePath({ destCAPath, reload }: OidcSpec): string {
   return reload.enabled ? reload.configPath : destCAPath;
 }
 
 /** Validates a path that was read from a node's journal. */
-export function isAllowedFile(path: string, { pathPrefixes }: Allowed): boolean {
+export function isAllowedFile(path: string, { pathPrefixes }: Allowlist): boolean {
   return zNodePath.safeParse(path).success && pathPrefixes.some((prefix) => path.startsWith(prefix));
 }
 
-function assertPathAllowed(path: string, { pathPrefixes }: Allowed): void {
+function assertPathAllowed(path: string, { pathPrefixes }: Allowlist): void {
   if (pathPrefixes.some((prefix) => path.startsWith(prefix))) return;
   throw new ColonnadeError('forbidden', `ALLOWED_NODE_PATHS does not allow ${path}`);
 }
 
 /** @throws ColonnadeError `forbidden` */
-export function requireAddress(address: string, { nodeAddresses }: Allowed): void {
+export function assertAddressAllowed(address: string, { nodeAddresses }: Allowlist): void {
   if (nodeAddresses.check(address)) return;
   throw new ColonnadeError('forbidden', `ALLOWED_NODE_ADDRESSES does not allow ${address}`);
 }
@@ -248,9 +248,9 @@ export function requireAddress(address: string, { nodeAddresses }: Allowed): voi
  * because DNS could change what they point to.
  * @throws Error naming the invalid entry
  */
-export function readAddresses(text: string): { check(address: string): boolean } {
+export function parseAllowedAddresses(text: string): { check(address: string): boolean } {
   const list = new BlockList();
-  for (const network of listOf(networkAddress)(text)) {
+  for (const network of commaSeparated(networkAddress)(text)) {
     const [address = '', bits] = network.split('/');
     const family = isIP(address) === 4 ? 'ipv4' : 'ipv6';
     if (bits === undefined) list.addAddress(address, family);

@@ -1,7 +1,7 @@
-import type { Counts, Failure } from './secrets/sync.ts';
+import type { TargetCounts, TargetFailure } from './secrets/sync.ts';
 
-export const CONDITIONS = ['Ready', 'SecretsSynced', 'APIServersRotated', 'Degraded', 'Served'] as const;
-export type ConditionType = (typeof CONDITIONS)[number];
+export const CONDITION_TYPES = ['Ready', 'SecretsSynced', 'APIServersRotated', 'Degraded', 'Served'] as const;
+export type ConditionType = (typeof CONDITION_TYPES)[number];
 export type Condition = {
   type: ConditionType;
   status: 'True' | 'False' | 'Unknown';
@@ -12,7 +12,7 @@ export type Condition = {
 };
 
 /** Returns the current time in Kubernetes format, without fractional seconds. */
-export function nowInSeconds(): string {
+export function getKubeTimestamp(): string {
   return new Date().toISOString().replace(/\.\d+/u, '');
 }
 
@@ -53,7 +53,7 @@ export type ServedHost = {
   error?: string;
 };
 
-export type Served = {
+export type ServedStatus = {
   /** The SHA-256 of the source's certificate at the time of the check. */
   expected: string;
   matching: number;
@@ -66,13 +66,13 @@ export type Served = {
   error?: string;
 };
 
-export type Status = {
+export type IngressTlsStatus = {
   observedGeneration?: number;
   source?: { fingerprint: string; notAfter: string };
-  targets?: Counts;
-  failures?: readonly Failure[];
+  targets?: TargetCounts;
+  failures?: readonly TargetFailure[];
   nodes?: readonly NodeStatus[];
-  served?: Served;
+  served?: ServedStatus;
   /** Which source all the Secrets hold, how long they have held it, and when the old CAs will be dropped. */
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string };
   /** A stopped rollout. It restarts when the source, the spec or the `retry` annotation changes. */
@@ -80,16 +80,16 @@ export type Status = {
   conditions?: readonly Condition[];
 };
 
-export type Verdict = { status: Condition['status']; reason: string; message?: string };
+export type ConditionVerdict = { status: Condition['status']; reason: string; message?: string };
 
 /** Computes the conditions after a pass. `lastTransitionTime` changes only when a condition's status does. */
-export function nextConditions(
+export function computeConditions(
   before: readonly Condition[],
-  verdicts: Readonly<Record<ConditionType, Verdict>>,
+  verdicts: Readonly<Record<ConditionType, ConditionVerdict>>,
   generation: number,
   now: string,
 ): Condition[] {
-  return CONDITIONS.map((type) => {
+  return CONDITION_TYPES.map((type) => {
     const { status, reason, message = '' } = verdicts[type];
     const previous = before.find((condition) => condition.type === type);
     const lastTransitionTime = previous?.status === status ? previous.lastTransitionTime : now;
@@ -105,7 +105,7 @@ export function nextConditions(
 }
 
 /** Compares two statuses, treating undefined fields as absent. */
-export function sameStatus(a: Status, b: Status): boolean {
+export function isSameStatus(a: IngressTlsStatus, b: IngressTlsStatus): boolean {
   return toCanonicalJson(a) === toCanonicalJson(b);
 }
 
@@ -117,8 +117,8 @@ function toCanonicalJson(input: unknown): string {
 }
 
 /** Builds a merge patch that turns `before` into `after`. Removed fields become null, and arrays are replaced whole. */
-export function statusPatch(before: Status, after: Status): Record<string, unknown> {
-  const removedKeys = Object.keys(before).filter((key) => after[key as keyof Status] === undefined);
+export function buildStatusPatch(before: IngressTlsStatus, after: IngressTlsStatus): Record<string, unknown> {
+  const removedKeys = Object.keys(before).filter((key) => after[key as keyof IngressTlsStatus] === undefined);
   return { ...nullRemovedKeys(before, after), ...Object.fromEntries(removedKeys.map((key) => [key, null])) };
 }
 

@@ -1,8 +1,8 @@
 import type { ColonnadeError, ExpiryStages } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
-import type { ReflectorWatcher } from './kube/reflector.ts';
-import { COUNTED, type SyncWatcher } from './secrets/sync.ts';
-import { CONDITIONS, type Status } from './status.ts';
+import type { ReflectorTelemetry } from './kube/reflector.ts';
+import { type SyncTelemetry, TARGET_OUTCOMES } from './secrets/sync.ts';
+import { CONDITION_TYPES, type IngressTlsStatus } from './status.ts';
 
 /** The events that an operator may want to see. Each function writes a log line and updates a metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -25,7 +25,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
 function createWatchTelemetry(
   logger: Logger,
   metrics: Metrics,
-): ReflectorWatcher & { leaderIs(isLeader: boolean): void; leaseFailed(error: ColonnadeError): void } {
+): ReflectorTelemetry & { leaderIs(isLeader: boolean): void; leaseFailed(error: ColonnadeError): void } {
   const relists = metrics.counter('tls_relists_total', 'Full lists of Kubernetes objects requested.', []);
   const brokenWatches = metrics.counter('tls_watches_broken_total', 'Watches that failed or went silent.', [
     'why',
@@ -50,7 +50,7 @@ function createWatchTelemetry(
   };
 }
 
-function createSecretTelemetry(logger: Logger, metrics: Metrics): SyncWatcher {
+function createSecretTelemetry(logger: Logger, metrics: Metrics): SyncTelemetry {
   const writes = metrics.counter('tls_secret_writes_total', 'Attempts to write a Secret, by outcome.', [
     'outcome',
   ]);
@@ -167,7 +167,15 @@ function createPassTelemetry(logger: Logger, metrics: Metrics) {
       passes.inc({ outcome: 'ok' });
       metrics.flow('rotations', name).recovered();
     },
-    statusIs({ name, status, stages }: { name: string; status: Status; stages: ExpiryStages | undefined }) {
+    statusIs({
+      name,
+      status,
+      stages,
+    }: {
+      name: string;
+      status: IngressTlsStatus;
+      stages: ExpiryStages | undefined;
+    }) {
       for (const [state, count] of Object.entries(status.targets ?? {}))
         targets.set({ ingresstls: name, state }, count);
       for (const { type, status: conditionStatus } of status.conditions ?? [])
@@ -204,8 +212,8 @@ function createPassTelemetry(logger: Logger, metrics: Metrics) {
     gone(name: string) {
       acceptedStages.delete(name);
       for (const gauge of [expiry, warning, urgent]) gauge.remove({ ingresstls: name });
-      for (const state of COUNTED) targets.remove({ ingresstls: name, state });
-      for (const type of CONDITIONS) condition.remove({ ingresstls: name, type });
+      for (const state of TARGET_OUTCOMES) targets.remove({ ingresstls: name, state });
+      for (const type of CONDITION_TYPES) condition.remove({ ingresstls: name, type });
       logger.info({ ingresstls: name }, 'ingresstls gone');
     },
   };

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeWait } from './confirmation.ts';
+import { checkValidityGap } from './confirmation.ts';
 import { withRemedy } from './remedies.ts';
-import type { Fault } from './rules/certificates.ts';
+import type { SourceProblem } from './rules/certificates.ts';
 import type { SyncResult } from './secrets/sync.ts';
-import type { Source } from './source.ts';
+import type { TlsSource } from './source.ts';
 import type { IngressTls } from './spec.ts';
-import { judge, type PassResult } from './verdicts.ts';
+import { computeStatus, type ReconcileResult } from './verdicts.ts';
 
 const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 };
 
 /** Returns the result of a pass that synced every Secret. */
 function buildPassResult(
-  warnings: readonly Fault[],
+  warnings: readonly SourceProblem[],
   otherType: SyncResult['otherType'],
   outdatedCa: string[] = [],
-): PassResult {
+): ReconcileResult {
   const facts = {
     notAfterMs: Date.now() + 90 * 86_400_000,
     stages: { warnAtMs: Date.now() + 69 * 86_400_000 },
@@ -23,7 +23,7 @@ function buildPassResult(
     warnings,
   };
   const secrets = { counts, failures: [], written: [], retryAtMs: undefined, otherType, outdatedCa };
-  return { source: { ok: true, source: { facts } as unknown as Source }, secrets };
+  return { source: { ok: true, source: { facts } as unknown as TlsSource }, secrets };
 }
 
 test('a source that only some clients or controllers accept is Ready, and Degraded gives the fix', () => {
@@ -41,14 +41,14 @@ test('a source that only some clients or controllers accept is Ready, and Degrad
     [buildPassResult([], [{ namespace: 'team', type: 'Opaque' }]), 'OtherSecretType'],
     [buildPassResult([], [], ['team']), 'TargetCAOutdated'],
   ] as const) {
-    const { Ready, Degraded } = judge({}, passResult).verdicts;
+    const { Ready, Degraded } = computeStatus({}, passResult).verdicts;
     assert.deepEqual([Ready.status, Degraded.reason], ['True', reason]);
     assert.equal(Degraded.status, reason === 'AsExpected' ? 'False' : 'True');
   }
 });
 
 test('the remedy for an incomplete chain is to store the corrected files, not to renew', () => {
-  const { verdicts } = judge({}, buildPassResult([{ check: 'chain', reason: 'append it' }], []));
+  const { verdicts } = computeStatus({}, buildPassResult([{ check: 'chain', reason: 'append it' }], []));
   const spec = { sourceSecretRef: { namespace: 'ingress', name: 'tls' } };
   const ingress = { metadata: { name: 'common' }, spec } as unknown as IngressTls;
   assert.match(
@@ -61,21 +61,21 @@ test('targets are counted for the current source', () => {
   const cleanPass = buildPassResult([], []);
   const written = { ...counts, updated: 1, unchanged: 0 };
   const buildStatus = (fingerprint: string) => ({ source: { fingerprint, notAfter: '' }, targets: written });
-  assert.deepEqual(judge(buildStatus('a'), cleanPass).fields.targets, written);
-  assert.deepEqual(judge(buildStatus('earlier'), cleanPass).fields.targets, counts);
+  assert.deepEqual(computeStatus(buildStatus('a'), cleanPass).fields.targets, written);
+  assert.deepEqual(computeStatus(buildStatus('earlier'), cleanPass).fields.targets, counts);
   const { secrets: _, ...stopped } = cleanPass;
-  assert.equal(judge(buildStatus('earlier'), stopped).fields.targets?.updated, 0);
+  assert.equal(computeStatus(buildStatus('earlier'), stopped).fields.targets?.updated, 0);
   const source = { ok: false, reason: 'SourceUnconfirmed', message: '' } as const;
-  assert.equal(judge(buildStatus('a'), { source }).fields.targets?.updated, 0);
+  assert.equal(computeStatus(buildStatus('a'), { source }).fields.targets?.updated, 0);
 });
 
 test('a source that becomes valid after the current certificate expires needs an operator', () => {
   const early = { ok: false, reason: 'SourceNotYetValid', message: 'dates', validAtMs: 60_000 } as const;
   const computeVerdicts = (...expiries: number[]) =>
-    judge(
+    computeStatus(
       {},
       {
-        source: judgeWait(
+        source: checkValidityGap(
           early,
           expiries.map((notAfterMs) => ({ notAfterMs })),
         ),
@@ -95,7 +95,7 @@ test('a source that becomes valid after the current certificate expires needs an
 test('an invalid source needs an operator, but one that is not valid yet does not', () => {
   const source = { ok: false, reason: 'SourceInvalid', message: '' } as const;
   const early = { ...source, reason: 'SourceNotYetValid', validAtMs: Date.now() + 20_000 };
-  const { Ready, Degraded } = judge({}, { source: early }).verdicts;
+  const { Ready, Degraded } = computeStatus({}, { source: early }).verdicts;
   assert.deepEqual([Ready.reason, Degraded.status], ['SourceNotYetValid', 'False']);
-  assert.equal(judge({}, { source }).verdicts.Degraded.status, 'True');
+  assert.equal(computeStatus({}, { source }).verdicts.Degraded.status, 'True');
 });

@@ -1,20 +1,20 @@
-import type { RollResult } from './nodes/plan-node.ts';
-import type { CheckName } from './rules/certificates.ts';
-import { COUNTED, type Counts, type SyncResult } from './secrets/sync.ts';
-import { overdueVerdict, servedVerdict } from './served/verdict.ts';
+import type { RolloutResult } from './nodes/plan-node.ts';
+import type { SourceCheckName } from './rules/certificates.ts';
+import { type SyncResult, TARGET_OUTCOMES, type TargetCounts } from './secrets/sync.ts';
+import { evaluateServed, evaluateServedOverdue } from './served/verdict.ts';
 import type { SourceResult } from './source.ts';
-import type { Spec } from './spec.ts';
-import type { ConditionType, Served, Status, Verdict } from './status.ts';
+import type { IngressTlsSpec } from './spec.ts';
+import type { ConditionType, ConditionVerdict, IngressTlsStatus, ServedStatus } from './status.ts';
 
 /** The results of one pass. Stages that the pass did not reach are absent. */
-export type PassResult = {
+export type ReconcileResult = {
   refused?: { reason: string; message: string };
   paused?: boolean;
   source?: SourceResult;
-  nodes?: RollResult;
+  nodes?: RolloutResult;
   secrets?: SyncResult;
-  verify?: Spec['verify'];
-  served?: Served | undefined;
+  verify?: IngressTlsSpec['verify'];
+  served?: ServedStatus | undefined;
   /** The reason the Secrets could not be listed. */
   denied?: string;
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string; againMs?: number };
@@ -22,17 +22,20 @@ export type PassResult = {
   againMs?: number | undefined;
 };
 
-type Verdicts = Record<ConditionType, Verdict>;
+type Verdicts = Record<ConditionType, ConditionVerdict>;
 
 /** Computes the status and conditions after a pass. Fields that the pass did not reach keep their old values. */
-export function judge(before: Status, passResult: PassResult): { fields: Status; verdicts: Verdicts } {
+export function computeStatus(
+  before: IngressTlsStatus,
+  passResult: ReconcileResult,
+): { fields: IngressTlsStatus; verdicts: Verdicts } {
   const { refused, source, nodes, secrets, trust, verify, served = before.served } = passResult;
   const facts = source?.ok ? source.source.facts : undefined;
   const isNew = facts !== undefined && facts.leafFingerprint !== before.source?.fingerprint;
   // Reset the counts, because no Secret has been written yet for a source that is new or held back.
   const shouldResetCounts = isNew || source?.ok === false;
   const previousCounts = shouldResetCounts ? undefined : before.targets;
-  const fields: Status = {
+  const fields: IngressTlsStatus = {
     ...pick(before, ['source', 'targets', 'failures', 'nodes', 'trust']),
     ...(facts === undefined
       ? {}
@@ -52,7 +55,7 @@ export function judge(before: Status, passResult: PassResult): { fields: Status;
   }
   if (refused === undefined && nodes === undefined && source !== undefined) delete fields.nodes;
   if (served !== undefined && verify?.enabled !== false) fields.served = served;
-  const servedCondition = servedVerdict(fields);
+  const servedCondition = evaluateServed(fields);
   const synced = evaluateSecretsSynced(passResult);
   const rotated = evaluateNodesRotated(passResult);
   return {
@@ -63,31 +66,38 @@ export function judge(before: Status, passResult: PassResult): { fields: Status;
       APIServersRotated: rotated,
       Degraded: evaluateDegraded(
         passResult,
-        verify && overdueVerdict(before, servedCondition, verify.graceSeconds),
+        verify && evaluateServedOverdue(before, servedCondition, verify.graceSeconds),
       ),
       Served: servedCondition,
     },
   };
 }
 
-const NO_TARGETS = Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
+const NO_TARGETS = Object.fromEntries(TARGET_OUTCOMES.map((name) => [name, 0])) as TargetCounts;
 
 /**
  * Combines the counts of two passes over the same source. A Secret that the earlier pass wrote still counts as written,
  * even though this pass finds it unchanged.
  */
-function addCounts(earlier: Counts = NO_TARGETS, pass: Counts): Counts {
+function addCounts(earlier: TargetCounts = NO_TARGETS, pass: TargetCounts): TargetCounts {
   const created = Math.min(earlier.created, pass.unchanged);
   const updated = Math.min(earlier.updated, pass.unchanged - created);
   const unchanged = pass.unchanged - created - updated;
   return { ...pass, created: pass.created + created, updated: pass.updated + updated, unchanged };
 }
 
-function pick(status: Status, keys: readonly (keyof Status)[]): Status {
+function pick(status: IngressTlsStatus, keys: readonly (keyof IngressTlsStatus)[]): IngressTlsStatus {
   return Object.fromEntries(keys.filter((key) => status[key] !== undefined).map((key) => [key, status[key]]));
 }
 
-function evaluateSecretsSynced({ refused, paused, source, nodes, secrets, denied }: PassResult): Verdict {
+function evaluateSecretsSynced({
+  refused,
+  paused,
+  source,
+  nodes,
+  secrets,
+  denied,
+}: ReconcileResult): ConditionVerdict {
   if (refused !== undefined) return { status: 'False', ...refused };
   if (source !== undefined && !source.ok)
     return { status: 'False', reason: source.reason, message: source.message };
@@ -108,7 +118,7 @@ function evaluateSecretsSynced({ refused, paused, source, nodes, secrets, denied
   return { status: 'True', reason: 'Synced' };
 }
 
-function evaluateNodesRotated({ refused, source, nodes, paused }: PassResult): Verdict {
+function evaluateNodesRotated({ refused, source, nodes, paused }: ReconcileResult): ConditionVerdict {
   if (refused !== undefined) return { status: 'Unknown', ...refused };
   if (nodes !== undefined) {
     const { state, reason, message } = nodes;
@@ -119,7 +129,11 @@ function evaluateNodesRotated({ refused, source, nodes, paused }: PassResult): V
   return { status: paused ? 'Unknown' : 'True', reason: paused ? 'Paused' : 'NotAskedFor' };
 }
 
-function evaluateReady({ paused }: PassResult, synced: Verdict, rotated: Verdict): Verdict {
+function evaluateReady(
+  { paused }: ReconcileResult,
+  synced: ConditionVerdict,
+  rotated: ConditionVerdict,
+): ConditionVerdict {
   if (paused) return { status: 'False', reason: 'Paused' };
   const unmet = [rotated, synced].find(({ status }) => status !== 'True');
   if (unmet === undefined) return { status: 'True', reason: 'Rotated' };
@@ -128,9 +142,9 @@ function evaluateReady({ paused }: PassResult, synced: Verdict, rotated: Verdict
 
 /** `Degraded` marks problems that need an operator, as opposed to those that only need time. */
 function evaluateDegraded(
-  { refused, source, nodes, secrets, denied }: PassResult,
-  overdueVerdict: Verdict | undefined,
-): Verdict {
+  { refused, source, nodes, secrets, denied }: ReconcileResult,
+  overdueVerdict: ConditionVerdict | undefined,
+): ConditionVerdict {
   if (refused !== undefined) return { status: 'True', ...refused };
   if (source !== undefined && !source.ok && (source.validAtMs === undefined || source.leavesGap))
     return { status: 'True', reason: source.reason, message: source.message };
@@ -154,13 +168,16 @@ function evaluateDegraded(
   return findWarning(source, secrets) ?? { status: 'False', reason: 'AsExpected' };
 }
 
-const WARNING_REASONS: Partial<Record<CheckName, string>> = {
+const WARNING_REASONS: Partial<Record<SourceCheckName, string>> = {
   chain: 'ChainIncomplete',
   encoding: 'ChainMalformed',
 };
 
 /** Finds a problem that does not stop the rotation but breaks some clients. */
-function findWarning(source: PassResult['source'], secrets: PassResult['secrets']): Verdict | undefined {
+function findWarning(
+  source: ReconcileResult['source'],
+  secrets: ReconcileResult['secrets'],
+): ConditionVerdict | undefined {
   const [warning] = source?.ok ? source.source.facts.warnings : [];
   if (warning !== undefined) {
     const reason = WARNING_REASONS[warning.check] ?? 'CABundleExpired';

@@ -1,15 +1,15 @@
 import {
-  CONFIRM,
+  CONFIRM_ANNOTATION,
   INGRESS_TLS_PATH,
   type KubeClient,
+  type KubeNamespace,
   type KubeObject,
-  type Namespace,
-  RETRY,
-  type Secret,
+  type KubeSecret,
+  RETRY_ANNOTATION,
 } from './kube/client.ts';
-import { type Reflector, type ReflectorWatcher, startReflector } from './kube/reflector.ts';
+import { type Reflector, type ReflectorTelemetry, startReflector } from './kube/reflector.ts';
 import type { NamespaceFacts } from './secrets/selection.ts';
-import { type TargetView, viewOf } from './secrets/write-target.ts';
+import { type TargetView, toTargetView } from './secrets/write-target.ts';
 import type { IngressTls } from './spec.ts';
 
 /**
@@ -28,7 +28,7 @@ export type Watches = AsyncDisposable & {
 export type WatchesOptions = {
   relistMs: number;
   silenceMs: number;
-  watcher: ReflectorWatcher;
+  watcher: ReflectorTelemetry;
   onIngress: (name: string) => void;
   onNamespace: (name: string) => void;
   onSecret: (name: string, namespace: string) => void;
@@ -47,7 +47,7 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
       labels: object.metadata.labels,
       terminating:
         object.metadata.deletionTimestamp !== undefined ||
-        (object as Namespace).status?.phase === 'Terminating',
+        (object as KubeNamespace).status?.phase === 'Terminating',
     }),
     onChange: options.onNamespace,
   });
@@ -61,7 +61,7 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
         ...common,
         path: '/api/v1/secrets',
         fieldSelector: `metadata.name=${name}`,
-        keep: (object) => viewOf(object as Secret),
+        keep: (object) => toTargetView(object as KubeSecret),
         onChange: (key) => options.onSecret(name, key.split('/', 1)[0] as string),
       });
       secrets.set(name, reflector);
@@ -110,7 +110,7 @@ function computeSignature({ metadata }: KubeObject): string {
     generation,
     deletionTimestamp,
     finalizers,
-    annotations?.[RETRY],
-    annotations?.[CONFIRM],
+    annotations?.[RETRY_ANNOTATION],
+    annotations?.[CONFIRM_ANNOTATION],
   ]);
 }

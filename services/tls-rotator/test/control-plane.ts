@@ -1,34 +1,34 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type Kube, sendToKube, startKube } from '../../../test/support/kube.ts';
-import { startBalancer } from '../../../test/support/kube-nodes/balancer.ts';
+import { startTcpBalancer } from '../../../test/support/kube-nodes/balancer.ts';
 import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
 import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc-issuer.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type Authority, makeCa } from './pki.ts';
+import { createTestCa, type TestCa } from './pki.ts';
 import {
   applyManifests,
-  type Call,
-  type Cluster,
-  createCluster,
+  type ClusterAdmin,
+  callOrThrow,
+  createClusterAdmin,
   type Json,
-  must,
-  restrictedKubeconfig,
+  type KubeCall,
+  writeRestrictedKubeconfig,
 } from './support.ts';
 
-export type Material = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
+export type SourceSecretData = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
 
 /** A fully set up control plane whose API servers use an OIDC issuer behind the ingress. */
 export type ControlPlane = AsyncDisposable & {
   plane: TestNodes;
-  call: Call;
-  cluster: Cluster;
+  call: KubeCall;
+  cluster: ClusterAdmin;
   issuer: OidcIssuer;
   kubeconfig: string;
   /** Creates a new CA and an ingress certificate signed by it. */
-  newMaterial(name: string, serial?: string): Material;
-  first: Material;
+  newMaterial(name: string, serial?: string): SourceSecretData;
+  first: SourceSecretData;
   env: Readonly<Record<string, string>>;
   spec: (oidc?: Json, overrides?: Json) => Json;
   isReady(node: TestNode): Promise<boolean>;
@@ -41,7 +41,7 @@ export type ControlPlane = AsyncDisposable & {
 
 const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 200 };
 
-export type PlaneOptions = {
+export type ControlPlaneOptions = {
   count?: number;
   graceSeconds?: number;
   bindToNode?: boolean;
@@ -56,17 +56,17 @@ export type PlaneOptions = {
 /** The path of the AuthenticationConfiguration on the nodes when `reload` is set. */
 export const CONFIG_PATH = '/etc/kubernetes/pki/authentication.yaml';
 
-export async function startControlPlane(options: PlaneOptions = {}): Promise<ControlPlane> {
+export async function startControlPlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
   await using resources = new AsyncDisposableStack();
   const { path: dir } = resources.use(await tempDir('plane'));
-  const authority = makeCa(dir, 'first');
+  const authority = createTestCa(dir, 'first');
   let issuer: OidcIssuer | undefined;
   const { reload = false, ...nodeOptions } = options;
   const plane = resources.use(
     await startNodes({
       ...nodeOptions,
       pki: reload
-        ? (url) => ({ 'authentication.yaml': authenticationConfig(url, authority.cert) })
+        ? (url) => ({ 'authentication.yaml': buildAuthenticationConfig(url, authority.cert) })
         : { 'ingress-ca.crt': authority.cert },
       flags: reload ? () => [`--authentication-config=${CONFIG_PATH}`] : buildOidcFlags,
       async before(gateway) {
@@ -100,7 +100,7 @@ function buildOidcFlags(issuer: string): string[] {
   ];
 }
 
-export function authenticationConfig(issuer: string, ca: string): string {
+export function buildAuthenticationConfig(issuer: string, ca: string): string {
   return `# as an installer has left it
 apiVersion: apiserver.config.k8s.io/v1
 kind: AuthenticationConfiguration
@@ -124,9 +124,9 @@ async function balanceNodes(
   owner: AsyncDisposableStack,
 ): Promise<ClusterApi> {
   const targets = plane.nodes.map(({ address }) => ({ host: address, port: 6443 }));
-  const url = `https://127.0.0.1:${owner.use(await startBalancer(targets)).port}`;
+  const url = `https://127.0.0.1:${owner.use(await startTcpBalancer(targets)).port}`;
   // An API server that is shutting down still accepts connections and then drops them, so retry.
-  const call: Call = (method, apiPath, options = {}) =>
+  const call: KubeCall = (method, apiPath, options = {}) =>
     waitFor(
       `${method} ${apiPath}`,
       () => sendToKube(`${url}${apiPath}`, caFile, method, options),
@@ -139,7 +139,7 @@ type Deps = {
   plane: TestNodes;
   dir: string;
   issuer: OidcIssuer;
-  authority: Authority;
+  authority: TestCa;
   api: ClusterApi;
   /** The CA of the nodes' API servers. */
   caFile: string;
@@ -156,18 +156,18 @@ async function finishSetup(
     (await sendToNode(node, '/readyz', null).catch(() => undefined))?.status === 200;
   for (const node of plane.nodes)
     await waitFor(`${node.name} to be ready`, () => isReady(node), { ...WAIT_OPTIONS, limitMs: 240_000 });
-  const cluster = createCluster(call);
+  const cluster = createClusterAdmin(call);
   await applyManifests(call);
-  const issueMaterial = (ca: Authority): Material => {
+  const issueMaterial = (ca: TestCa): SourceSecretData => {
     const intermediate = ca.intermediate('middle');
     const leaf = intermediate.issue('ingress', { names: [`IP:${plane.network.gateway}`] });
     return { 'tls.crt': leaf.cert + intermediate.cert, 'tls.key': leaf.key, 'ca.crt': ca.cert };
   };
   const first = issueMaterial(authority);
   await setUp(cluster, call, plane, first);
-  resources.use(followIngress(cluster, issuer, first));
+  resources.use(startFakeIngress(cluster, issuer, first));
   // tls-rotator also uses its kubeconfig's CAs to verify the nodes' API servers.
-  const kubeconfig = await restrictedKubeconfig({ ...api, ca: api.ca + plane.ca }, dir);
+  const kubeconfig = await writeRestrictedKubeconfig({ ...api, ca: api.ca + plane.ca }, dir);
   const owned = resources.move();
   return {
     plane,
@@ -177,7 +177,7 @@ async function finishSetup(
     kubeconfig,
     first,
     isReady,
-    newMaterial: (name, serial) => issueMaterial(makeCa(dir, name, serial)),
+    newMaterial: (name, serial) => issueMaterial(createTestCa(dir, name, serial)),
     env: { ALLOWED_NODE_ADDRESSES: `${plane.network.gateway}/24`, WATCH_SILENCE_MS: '70000' },
     spec: (oidc = {}, overrides = {}) => buildSpec(oidc, overrides),
     ask: async (node, apiPath) => (await sendToNode(node, apiPath, 'admin-token')).value,
@@ -193,7 +193,12 @@ async function finishSetup(
 }
 
 /** Performs the setup that docs/automation/tls-rotation.md requires before the first IngressTLS. */
-async function setUp(cluster: Cluster, call: Call, plane: TestNodes, first: Material): Promise<void> {
+async function setUp(
+  cluster: ClusterAdmin,
+  call: KubeCall,
+  plane: TestNodes,
+  first: SourceSecretData,
+): Promise<void> {
   for (const name of ['ingress', 'dex', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', first, { type: 'kubernetes.io/tls' });
   for (const name of ['dex', 'shop']) {
@@ -207,14 +212,24 @@ async function setUp(cluster: Cluster, call: Call, plane: TestNodes, first: Mate
   await cluster.secret('colonnade', { known_hosts: plane.knownHosts }, {}, 'tls-rotator-known-hosts');
   for (const { name, address } of plane.nodes) {
     const labels = { 'node-role.kubernetes.io/control-plane': '' };
-    await must(call, 'POST', '/api/v1/nodes', { apiVersion: 'v1', kind: 'Node', metadata: { name, labels } });
+    await callOrThrow(call, 'POST', '/api/v1/nodes', {
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name, labels },
+    });
     const status = {
       addresses: [
         { type: 'Hostname', address: name },
         { type: 'InternalIP', address },
       ],
     };
-    await must(call, 'PATCH', `/api/v1/nodes/${name}/status`, { status }, 'application/merge-patch+json');
+    await callOrThrow(
+      call,
+      'PATCH',
+      `/api/v1/nodes/${name}/status`,
+      { status },
+      'application/merge-patch+json',
+    );
   }
 }
 
@@ -237,8 +252,12 @@ function buildSpec(oidc: Json, overrides: Json): Json {
 }
 
 /** Simulates the ingress in front of the issuer, which serves the certificate from its namespace's Secret. */
-export function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): AsyncDisposable {
-  const serve = (material: Pick<Material, 'tls.crt' | 'tls.key'>) =>
+export function startFakeIngress(
+  cluster: ClusterAdmin,
+  issuer: OidcIssuer,
+  first: SourceSecretData,
+): AsyncDisposable {
+  const serve = (material: Pick<SourceSecretData, 'tls.crt' | 'tls.key'>) =>
     issuer.serve({ cert: material['tls.crt'], key: material['tls.key'] });
   serve(first);
   let served = first['tls.crt'];
@@ -248,7 +267,7 @@ export function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Mater
       const current = await cluster.textsOf('dex').catch(() => undefined);
       if (current?.['tls.crt'] !== undefined && current['tls.crt'] !== served) {
         served = current['tls.crt'];
-        serve(current as Material);
+        serve(current as SourceSecretData);
       }
       await new Promise((resolve) => setTimeout(resolve, 500));
     }
@@ -262,20 +281,20 @@ export function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Mater
 }
 
 /** Sets the source, and waits until the IngressTLS `common` has rolled it out to the nodes and Secrets. */
-export async function rotateTo(plane: ControlPlane, next: Material): Promise<void> {
+export async function rotateTo(plane: ControlPlane, next: SourceSecretData): Promise<void> {
   await plane.cluster.setSecret('ingress', next);
-  await untilRotated(plane, next);
+  await waitUntilRotated(plane, next);
 }
 
 /** Waits until the Secrets hold this certificate, and the IngressTLS `common` is ready. */
-export async function untilRotated({ cluster }: ControlPlane, next: Material): Promise<void> {
+export async function waitUntilRotated({ cluster }: ControlPlane, next: SourceSecretData): Promise<void> {
   const hasArrived = async () => (await cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt'];
   await waitFor('the Secret', hasArrived, { ...WAIT_OPTIONS, limitMs: 240_000 });
   await cluster.until('common', 'Ready', 'True Rotated');
 }
 
 /** Waits until every API server accepts a token signed with a new key, which proves that it trusts the ingress. */
-export async function allTakeFreshTokens({ plane, takesFreshToken }: ControlPlane): Promise<void> {
+export async function waitUntilFreshTokensAccepted({ plane, takesFreshToken }: ControlPlane): Promise<void> {
   for (const node of plane.nodes)
     await waitFor(`${node.name} to take a token with a new key`, () => takesFreshToken(node), {
       ...WAIT_OPTIONS,

@@ -8,8 +8,8 @@ import { buildGo, skipWithoutGo } from '../../../test/support/go.ts';
 import { createRandom } from '../../../test/support/random.ts';
 import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
-import { whyGoRefuses } from '../src/rules/go-x509/certificate.ts';
-import { makeSamples, mutate } from './odd-certificates.ts';
+import { findGoParseProblem } from '../src/rules/go-x509/certificate.ts';
+import { createSampleCertificates, mutateCertificate } from './odd-certificates.ts';
 
 const CASES = 30_000;
 
@@ -24,7 +24,7 @@ function compare(certificates: readonly Buffer[]): number {
   const goResults = output.toString().trim().split('\n');
   assert.equal(goResults.length, certificates.length);
   const differences = certificates.flatMap((der, index) => {
-    const ourResult = whyGoRefuses(der) ?? 'ok';
+    const ourResult = findGoParseProblem(der) ?? 'ok';
     return (ourResult === 'ok') === (goResults[index] === 'ok')
       ? []
       : [{ ours: ourResult, go: goResults[index], der: lines[index] }];
@@ -41,9 +41,9 @@ describe(`the rules for certificates against Go, seed ${seed}`, { skip }, () => 
   test(`refuse the same of ${CASES} altered certificates`, async () => {
     await using dir = await tempDir('go-x509');
     const { pick } = createRandom(seed);
-    const samples = makeSamples(dir.path);
+    const samples = createSampleCertificates(dir.path);
     assert.equal(compare(samples), samples.length - 2, 'all but secp256k1 and explicit parameters');
-    const accepted = compare(Array.from({ length: CASES }, () => mutate(pick(samples), pick)));
+    const accepted = compare(Array.from({ length: CASES }, () => mutateCertificate(pick(samples), pick)));
     assert.ok(accepted > CASES / 20 && accepted < CASES / 2, `${accepted} accepted`);
   });
 });

@@ -5,13 +5,13 @@ import { test } from 'node:test';
 import { renderProductionNatsConfig } from '@colonnade/bus';
 import { findNatsServer, startChild, startNats } from '@colonnade/embedded/servers';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { freePort } from '../../../test/support/free-port.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 import { buildImage, skipWithoutImage } from '../../../test/support/image.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { kubectlFor, type Shell } from '../../../test/support/kubectl.ts';
+import { createKubectlShell, type KubectlShell } from '../../../test/support/kubectl.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { makeCa } from './pki.ts';
-import { createCluster } from './support.ts';
+import { createTestCa } from './pki.ts';
+import { createClusterAdmin } from './support.ts';
 
 const COLONNADE = `${process.execPath} packages/cli/src/main.ts`;
 const WAIT_OPTIONS = { limitMs: 120_000, everyMs: 500 };
@@ -20,13 +20,13 @@ const skip = skipWithoutImage() || (await skipWithoutKube());
 /**
  * Derives a container from the Deployment as a kubelet would: command, user, variables, volumes and service account.
  */
-async function buildContainer(kube: Kube, shell: Shell) {
+async function buildContainer(kube: Kube, shell: KubectlShell) {
   const { spec } = JSON.parse(await shell('kubectl -n colonnade get deployment tls-rotator -o json')).spec
     .template;
   const [{ command, env: variables, volumeMounts, livenessProbe, readinessProbe }] = spec.containers;
   const user = `${spec.securityContext.runAsUser}:${spec.securityContext.fsGroup}`;
   const readSecret = async (name: string, key: string) =>
-    (await createCluster(kube.call).textsOf('colonnade', name))?.[key] ?? '';
+    (await createClusterAdmin(kube.call).textsOf('colonnade', name))?.[key] ?? '';
   const fields: Record<string, string> = {
     'metadata.name': 'tls-rotator-1',
     'metadata.namespace': 'colonnade',
@@ -63,7 +63,11 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
   await using image = await buildImage();
   await using kube = await startKube();
   const { dir } = kube;
-  const [shell, cluster, ca] = [await kubectlFor(kube), createCluster(kube.call), makeCa(dir, 'ca')];
+  const [shell, cluster, ca] = [
+    await createKubectlShell(kube),
+    createClusterAdmin(kube.call),
+    createTestCa(dir, 'ca'),
+  ];
   const leaf = ca.issue('server');
   await copyFile(leaf.certFile, `${dir}/tls.crt`);
   await copyFile(leaf.keyFile, `${dir}/tls.key`);
@@ -81,7 +85,7 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
     configText,
   });
   const container = await buildContainer(kube, shell);
-  const port = await freePort();
+  const port = await findFreePort();
   // The container shares the host's network, so every address is on loopback.
   Object.assign(container.env, { NATS_URL: nats.url, OPS_HOST: '127.0.0.1', OPS_PORT: `${port}` });
   const logFile = path.join(dir, 'pod.log');

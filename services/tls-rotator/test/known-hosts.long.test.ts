@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../test/support/generated-cases.ts';
 import { createRandom } from '../../../test/support/random.ts';
 import { seed } from '../../../test/support/seed.ts';
 import { tempDir } from '../../../test/support/temp.ts';
@@ -25,7 +25,7 @@ const FIELDS = [
   ...['[10.0.0.1]:*', '[fd00::1]:2222', '*,![*]:2222', 'node-1,', ',node-1', ' node-1', '#node-1'],
 ];
 
-const COUNT = generatedCases(1000, 40);
+const COUNT = getCaseCount(1000, 40);
 
 /** The number of files per test. A thousand in one test would exceed its timeout. */
 const BATCH = 40;

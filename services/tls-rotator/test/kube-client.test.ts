@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { skipWithoutPrograms } from '../../../test/support/programs.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { createKubeClient } from '../src/kube/client.ts';
-import { makeCa } from './pki.ts';
+import { createTestCa } from './pki.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -16,7 +16,7 @@ test('a write sends the rotator as field manager, and its name and version as Us
   skip,
 }, async () => {
   await using dir = await tempDir('kube-client');
-  const ca = makeCa(dir.path, 'ca');
+  const ca = createTestCa(dir.path, 'ca');
   const { cert, key } = ca.issue('apiserver');
   await using server = createServer({ cert, key }, ({ url, headers }, response) => {
     response.end(JSON.stringify({ url, agent: headers['user-agent'] }));

@@ -7,14 +7,14 @@ import {
   CA_PATH,
   followRemedy,
   type KubeadmPlane,
-  LIMIT,
-  MANIFEST,
-  readOn,
+  MANIFEST_PATH,
+  readNodeFile,
   reportDowntime,
   startKubeadmPlane,
-  untilLoginsWork,
-  untilRotated,
-  untilStopped,
+  WAIT_OPTIONS,
+  waitUntilLoginsWork,
+  waitUntilRotated,
+  waitUntilStopped,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -28,35 +28,37 @@ describe('a single kubeadm node with a backup in its manifests folder', { skip, 
   });
   after(() => plane?.[Symbol.asyncDispose]());
 
-  const BACKUP = `${MANIFEST}.bak`;
+  const BACKUP = `${MANIFEST_PATH}.bak`;
 
   async function waitUntilRunningWith(caFile: string): Promise<void> {
     const isRunning = async () =>
       (await node.sh('pgrep -ax kube-apiserver')).includes(`--oidc-ca-file=${caFile}`);
-    await waitFor(`an API server that reads ${caFile}`, isRunning, LIMIT);
-    await untilLoginsWork(plane);
+    await waitFor(`an API server that reads ${caFile}`, isRunning, WAIT_OPTIONS);
+    await waitUntilLoginsWork(plane);
   }
 
   test('is refused by the name of that file, until the file is gone', async (t) => {
     const [otherCaPath, next] = ['/etc/kubernetes/pki/other-ca.crt', plane.newMaterial('second')];
-    await node.sh(`cp ${CA_PATH} ${otherCaPath}; sed s,${CA_PATH},${otherCaPath}, ${MANIFEST} >${BACKUP}`);
+    await node.sh(
+      `cp ${CA_PATH} ${otherCaPath}; sed s,${CA_PATH},${otherCaPath}, ${MANIFEST_PATH} >${BACKUP}`,
+    );
     await waitUntilRunningWith(otherCaPath);
     const message = await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
-      return await untilStopped(plane);
+      return await waitUntilStopped(plane);
     });
     const refusal = `${BACKUP} defines the same pod`;
     assert.match(message, new RegExp(`^cp-1: look: ${refusal}.*The CA on the node was not changed`, 'u'));
     assert.match(await plane.tls('plan common'), new RegExp(`${refusal}.*exit 8`, 'su'));
-    assert.equal(await readOn(node, CA_PATH), plane.first['ca.crt']);
+    assert.equal(await readNodeFile(node, CA_PATH), plane.first['ca.crt']);
     assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
-    await untilLoginsWork(plane);
+    await waitUntilLoginsWork(plane);
 
     await reportDowntime(t, plane, async () => {
       await node.sh(`mv ${BACKUP} /etc/kubernetes`);
       await waitUntilRunningWith(CA_PATH);
       await followRemedy(plane, message);
-      await untilRotated(plane, next);
+      await waitUntilRotated(plane, next);
     });
   });
 });

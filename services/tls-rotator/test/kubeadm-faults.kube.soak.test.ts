@@ -7,13 +7,13 @@ import {
   CA_PATH,
   followRemedy,
   type KubeadmPlane,
-  LIMIT,
-  readOn,
+  readNodeFile,
   reportDowntime,
   startKubeadmPlane,
-  untilLoginsWork,
-  untilRotated,
-  untilStopped,
+  WAIT_OPTIONS,
+  waitUntilLoginsWork,
+  waitUntilRotated,
+  waitUntilStopped,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -34,39 +34,39 @@ describe('faults on a single kubeadm node', { skip, timeout: 1_800_000 }, () => 
     await node.sh('systemctl stop kubelet');
     const message = await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
-      return await untilStopped(plane);
+      return await waitUntilStopped(plane);
     });
     assert.match(message, /^cp-1: stop: .*The old CA was restored.*systemctl status kubelet/u);
-    assert.equal(await readOn(node, CA_PATH), plane.first['ca.crt']);
+    assert.equal(await readNodeFile(node, CA_PATH), plane.first['ca.crt']);
     assert.equal(await node.sh('pgrep -x kube-apiserver'), running);
     assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
-    await untilLoginsWork(plane);
+    await waitUntilLoginsWork(plane);
 
     await reportDowntime(t, plane, async () => {
       await node.sh('systemctl start kubelet');
       await followRemedy(plane, message);
-      await untilRotated(plane, next);
+      await waitUntilRotated(plane, next);
     });
   });
 
   test('an API server that fails with both CAs is reported without the API, and a retry resumes the rollout', async (t) => {
     await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 90 } } });
-    const [trusted, next] = [await readOn(node, CA_PATH), plane.newMaterial('third')];
+    const [trusted, next] = [await readNodeFile(node, CA_PATH), plane.newMaterial('third')];
     await node.sh('mv /etc/kubernetes/pki/sa.pub /etc/kubernetes');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
       const findReport = () =>
         node.sh(`grep -h 'rollout stopped' /var/log/pods/*/tls-rotator/*.log | grep 'even with'`);
-      const report = await waitFor('the log line', findReport, { ...LIMIT, everyMs: 5000 });
+      const report = await waitFor('the log line', findReport, { ...WAIT_OPTIONS, everyMs: 5000 });
       assert.match(report, /even with the old CA.*The old CA was restored.*\/var\/log\/pods/u);
-      assert.equal(await readOn(node, CA_PATH), trusted);
+      assert.equal(await readNodeFile(node, CA_PATH), trusted);
       assert.match(await plane.tls('status'), /may be out of date.*exit 8/su);
 
       await node.sh('mv /etc/kubernetes/sa.pub /etc/kubernetes/pki');
-      const message = await untilStopped(plane);
+      const message = await waitUntilStopped(plane);
       assert.match(message, /^cp-1: start: .*The old CA was restored/u);
       await followRemedy(plane, message);
-      await untilRotated(plane, next);
+      await waitUntilRotated(plane, next);
     });
   });
 });

@@ -2,23 +2,27 @@
 import { cp, readFile, writeFile } from 'node:fs/promises';
 import { renderProductionNatsConfig } from '@colonnade/bus';
 import { findNatsServer, startNats } from '@colonnade/embedded/servers';
-import { cliProgram } from '../../../test/support/bundles.ts';
-import { startBalancer } from '../../../test/support/kube-nodes/balancer.ts';
+import { getCliPath } from '../../../test/support/bundles.ts';
+import { startTcpBalancer } from '../../../test/support/kube-nodes/balancer.ts';
 import type { KubeadmCluster } from '../../../test/support/kubeadm/cluster.ts';
-import { makeCa } from './pki.ts';
+import { createTestCa } from './pki.ts';
 
 const MANIFESTS = new URL('../../../infra/kubernetes/tls-rotator', import.meta.url);
-const COLONNADE = `${process.execPath} ${cliProgram()}`;
+const COLONNADE = `${process.execPath} ${getCliPath()}`;
 
-export type Installed = AsyncDisposable & {
+export type InstalledRotator = AsyncDisposable & {
   /** Runs `colonnade tls …` as the operator, and returns its output followed by `exit CODE`. */
   tls(args: string): Promise<string>;
 };
 
 /** Starts NATS at `gateway`, applies the shipped manifests, and waits until both pods are ready. */
-export async function installRotator(kube: KubeadmCluster, gateway: string, dir: string): Promise<Installed> {
+export async function installRotator(
+  kube: KubeadmCluster,
+  gateway: string,
+  dir: string,
+): Promise<InstalledRotator> {
   await using resources = new AsyncDisposableStack();
-  const ca = makeCa(dir, 'nats');
+  const ca = createTestCa(dir, 'nats');
   const leaf = ca.issue('server', { names: [`IP:${gateway}`, 'DNS:localhost'] });
   await cp(leaf.certFile, `${dir}/tls.crt`);
   await cp(leaf.keyFile, `${dir}/tls.key`);
@@ -29,7 +33,9 @@ export async function installRotator(kube: KubeadmCluster, gateway: string, dir:
     .replace(/max_file_store: \d+/u, 'max_file_store: 67108864');
   const binary = (await findNatsServer({ report() {} })).path;
   const nats = resources.use(await startNats({ binary, dir, configText }));
-  resources.use(await startBalancer([{ host: '127.0.0.1', port: nats.port }], { host: gateway, port: 4222 }));
+  resources.use(
+    await startTcpBalancer([{ host: '127.0.0.1', port: nats.port }], { host: gateway, port: 4222 }),
+  );
 
   await cp(MANIFESTS, `${dir}/manifests`, { recursive: true });
   const deployment = (await readFile(`${dir}/manifests/deployment.yaml`, 'utf8'))

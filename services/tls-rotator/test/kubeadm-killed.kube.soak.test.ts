@@ -6,11 +6,11 @@ import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type KubeadmPlane,
-  LIMIT,
-  MANIFEST,
+  MANIFEST_PATH,
   reportDowntime,
   startKubeadmPlane,
-  untilRotated,
+  WAIT_OPTIONS,
+  waitUntilRotated,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -41,12 +41,12 @@ describe('a single kubeadm node whose rotator dies', { skip, timeout: 1_800_000 
     const [leader, next] = [await findLeader(), plane.newMaterial('second')];
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
-      await waitFor('the manifest to be moved', () => !existsSync(node.file(MANIFEST)), {
-        ...LIMIT,
+      await waitFor('the manifest to be moved', () => !existsSync(node.file(MANIFEST_PATH)), {
+        ...WAIT_OPTIONS,
         everyMs: 100,
       });
       await node.sh(`kill -KILL ${leader}`);
-      await untilRotated(plane, next);
+      await waitUntilRotated(plane, next);
     });
     assert.notEqual(await findLeader(), leader);
     assert.equal(existsSync(node.file('/etc/systemd/system/colonnade-tls-restore.service')), false);

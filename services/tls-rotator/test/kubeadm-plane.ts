@@ -10,26 +10,31 @@ import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
 import { type OidcIssuer, startOidcIssuer } from '../../../test/support/oidc-issuer.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { authenticationConfig, CONFIG_PATH, followIngress, type Material } from './control-plane.ts';
-import { type Installed, installRotator } from './kubeadm-install.ts';
-import { type Authority, makeCa } from './pki.ts';
-import { type Cluster, createCluster, type Json } from './support.ts';
+import {
+  buildAuthenticationConfig,
+  CONFIG_PATH,
+  type SourceSecretData,
+  startFakeIngress,
+} from './control-plane.ts';
+import { type InstalledRotator, installRotator } from './kubeadm-install.ts';
+import { createTestCa, type TestCa } from './pki.ts';
+import { type ClusterAdmin, createClusterAdmin, type Json } from './support.ts';
 
 export const CA_PATH = '/etc/kubernetes/pki/ingress-ca.crt';
-export const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
-export const LIMIT = { limitMs: 480_000, everyMs: 1000 };
+export const MANIFEST_PATH = '/etc/kubernetes/manifests/kube-apiserver.yaml';
+export const WAIT_OPTIONS = { limitMs: 480_000, everyMs: 1000 };
 /** The namespace of the source, which the shipped Deployment allows. */
 const SOURCE_NAMESPACE = 'dapp-ingress';
 
 /** kubeadm nodes whose API servers use an OIDC issuer behind the ingress, and the IngressTLS `common` that manages them. */
-export type KubeadmPlane = Installed & {
+export type KubeadmPlane = InstalledRotator & {
   kube: KubeadmCluster;
-  cluster: Cluster;
+  cluster: ClusterAdmin;
   issuer: OidcIssuer;
-  first: Material;
+  first: SourceSecretData;
   /** Creates a CA with this name and an ingress certificate signed by it. */
-  newMaterial(name: string): Material;
-  setSource(next: Material): Promise<unknown>;
+  newMaterial(name: string): SourceSecretData;
+  setSource(next: SourceSecretData): Promise<unknown>;
 };
 
 /** Starts the cluster, and waits until logins work. The IngressTLS keeps its default timeouts. */
@@ -37,11 +42,11 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
   await using resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('plane')).path;
   const network = resources.use(await startNetwork(count));
-  const issueMaterial = (ca: Authority): Material => {
+  const issueMaterial = (ca: TestCa): SourceSecretData => {
     const { cert, key } = ca.issue('ingress', { names: [`IP:${network.gateway}`] });
     return { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert };
   };
-  const first = issueMaterial(makeCa(dir, 'first'));
+  const first = issueMaterial(createTestCa(dir, 'first'));
   const issuer = resources.use(
     await startOidcIssuer(network.gateway, { cert: first['tls.crt'], key: first['tls.key'] }),
   );
@@ -49,12 +54,12 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
     await startKubeadm(network, count, buildApiServerSetup(issuer, first['ca.crt'], reload)),
   );
   const { tls } = resources.use(await installRotator(kube, network.gateway, dir));
-  const cluster = createCluster(kube.call);
+  const cluster = createClusterAdmin(kube.call);
   for (const namespace of [SOURCE_NAMESPACE, 'dex']) {
     await cluster.namespace(namespace);
     await cluster.secret(namespace, first, { type: 'kubernetes.io/tls' });
   }
-  resources.use(followIngress(cluster, issuer, first));
+  resources.use(startFakeIngress(cluster, issuer, first));
   const applyOptions: Json = reload
     ? { reload: { enabled: true, configPath: CONFIG_PATH, issuerURL: issuer.url } }
     : { restart: { allowDowntime: count === 1 } };
@@ -64,7 +69,7 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
     apiServerOIDC: { enabled: true, ...applyOptions },
   });
   await cluster.until('common', 'Ready', 'True Rotated');
-  await untilLoginsWork({ kube, issuer });
+  await waitUntilLoginsWork({ kube, issuer });
   const owned = resources.move();
   return {
     kube,
@@ -72,7 +77,7 @@ export async function startKubeadmPlane({ count = 1, reload = false } = {}): Pro
     issuer,
     first,
     tls,
-    newMaterial: (name) => issueMaterial(makeCa(dir, name)),
+    newMaterial: (name) => issueMaterial(createTestCa(dir, name)),
     setSource: (next) => cluster.setSecret(SOURCE_NAMESPACE, next),
     [Symbol.asyncDispose]: () => owned.disposeAsync(),
   };
@@ -82,7 +87,7 @@ function buildApiServerSetup({ url, clientId }: OidcIssuer, ca: string, reload: 
   if (reload)
     return {
       flags: { 'authentication-config': CONFIG_PATH },
-      pki: { 'authentication.yaml': authenticationConfig(url, ca) },
+      pki: { 'authentication.yaml': buildAuthenticationConfig(url, ca) },
     };
   return {
     flags: {
@@ -95,7 +100,8 @@ function buildApiServerSetup({ url, clientId }: OidcIssuer, ca: string, reload: 
   };
 }
 
-export const readOn = (node: KubeadmNode, file: string): Promise<string> => readFile(node.file(file), 'utf8');
+export const readNodeFile = (node: KubeadmNode, file: string): Promise<string> =>
+  readFile(node.file(file), 'utf8');
 
 /** Returns the name under which a node's API server knows the token's owner, or else its answer or error. */
 export async function logIn(kube: KubeadmCluster, node: KubeadmNode, token: string): Promise<string> {
@@ -112,7 +118,7 @@ export async function logIn(kube: KubeadmCluster, node: KubeadmNode, token: stri
 }
 
 /** Each token has a new key, so the API server must reach the issuer through the certificate that it serves now. */
-export async function untilLoginsWork({
+export async function waitUntilLoginsWork({
   kube,
   issuer,
 }: Pick<KubeadmPlane, 'kube' | 'issuer'>): Promise<void> {
@@ -121,30 +127,33 @@ export async function untilLoginsWork({
       assert.equal(await logIn(kube, node, issuer.freshToken('ada')), 'oidc:ada');
       return true;
     };
-    await waitFor(`a login on ${node.name}`, canLogIn, { ...LIMIT, limitMs: 120_000 });
+    await waitFor(`a login on ${node.name}`, canLogIn, { ...WAIT_OPTIONS, limitMs: 120_000 });
   }
 }
 
 /** Waits until the rotator reports success for this certificate, and the issuer serves it. */
-export async function untilDelivered({ cluster, issuer }: KubeadmPlane, next: Material): Promise<void> {
+export async function waitUntilDelivered(
+  { cluster, issuer }: KubeadmPlane,
+  next: SourceSecretData,
+): Promise<void> {
   const hasArrived = async () => {
     if ((await cluster.textsOf('dex'))?.['tls.crt'] === next['tls.crt']) return true;
     throw new Error(JSON.stringify(await cluster.status('common')));
   };
-  await waitFor('the Secret', hasArrived, LIMIT);
+  await waitFor('the Secret', hasArrived, WAIT_OPTIONS);
   await cluster.until('common', 'Ready', 'True Rotated');
   issuer.serve({ cert: next['tls.crt'], key: next['tls.key'] });
 }
 
-/** Like `untilDelivered`, and then proves the success with a login on every node. */
-export async function untilRotated(plane: KubeadmPlane, next: Material): Promise<void> {
-  await untilDelivered(plane, next);
-  await untilLoginsWork(plane);
+/** Like `waitUntilDelivered`, and then proves the success with a login on every node. */
+export async function waitUntilRotated(plane: KubeadmPlane, next: SourceSecretData): Promise<void> {
+  await waitUntilDelivered(plane, next);
+  await waitUntilLoginsWork(plane);
 }
 
 /** Waits until the rollout has stopped, and returns the message. */
-export async function untilStopped({ cluster }: KubeadmPlane): Promise<string> {
-  await waitFor('the rollout to stop', async () => (await cluster.status('common')).stopped, LIMIT);
+export async function waitUntilStopped({ cluster }: KubeadmPlane): Promise<string> {
+  await waitFor('the rollout to stop', async () => (await cluster.status('common')).stopped, WAIT_OPTIONS);
   return await cluster.until('common', 'Degraded', 'True RolloutStopped');
 }
 

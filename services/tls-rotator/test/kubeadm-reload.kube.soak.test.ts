@@ -4,11 +4,11 @@ import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
 import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
 import {
   type KubeadmPlane,
-  MANIFEST,
-  readOn,
+  MANIFEST_PATH,
+  readNodeFile,
   reportDowntime,
   startKubeadmPlane,
-  untilRotated,
+  waitUntilRotated,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -23,13 +23,16 @@ describe('a kubeadm node that reloads its authentication configuration', { skip,
   after(() => plane?.[Symbol.asyncDispose]());
 
   test('a reload ends with working logins, and restarts nothing', async (t) => {
-    const [running, manifest] = [await node.sh('pgrep -x kube-apiserver'), await readOn(node, MANIFEST)];
+    const [running, manifest] = [
+      await node.sh('pgrep -x kube-apiserver'),
+      await readNodeFile(node, MANIFEST_PATH),
+    ];
     const next = plane.newMaterial('second');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(next);
-      await untilRotated(plane, next);
+      await waitUntilRotated(plane, next);
     });
     assert.equal(await node.sh('pgrep -x kube-apiserver'), running);
-    assert.equal(await readOn(node, MANIFEST), manifest);
+    assert.equal(await readNodeFile(node, MANIFEST_PATH), manifest);
   });
 });

@@ -9,13 +9,13 @@ import {
   CA_PATH,
   followRemedy,
   type KubeadmPlane,
-  LIMIT,
-  readOn,
+  readNodeFile,
   reportDowntime,
   startKubeadmPlane,
-  untilLoginsWork,
-  untilRotated,
-  untilStopped,
+  WAIT_OPTIONS,
+  waitUntilLoginsWork,
+  waitUntilRotated,
+  waitUntilStopped,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -32,17 +32,25 @@ describe('a CA that crashes the API server of a single kubeadm node', { skip, ti
   let message = '';
 
   async function waitUntilRolledBack(): Promise<void> {
-    await waitFor('the new CA', async () => (await readOn(node, CA_PATH)) !== plane.first['ca.crt'], LIMIT);
-    await waitFor('the old CA', async () => (await readOn(node, CA_PATH)) === plane.first['ca.crt'], LIMIT);
-    message = await untilStopped(plane);
+    await waitFor(
+      'the new CA',
+      async () => (await readNodeFile(node, CA_PATH)) !== plane.first['ca.crt'],
+      WAIT_OPTIONS,
+    );
+    await waitFor(
+      'the old CA',
+      async () => (await readNodeFile(node, CA_PATH)) === plane.first['ca.crt'],
+      WAIT_OPTIONS,
+    );
+    message = await waitUntilStopped(plane);
     assert.match(
       message,
       /^cp-1: start: .*keeps crashing\. The old CA was restored, and the API server is ready/u,
     );
     const log = /log in (\S+) on the node/u.exec(message)?.[1] ?? assert.fail(message);
-    assert.match(await readOn(node, log), /Error: cannot load/u);
+    assert.match(await readNodeFile(node, log), /Error: cannot load/u);
     assert.equal((await plane.cluster.textsOf('dex'))?.['tls.crt'], plane.first['tls.crt']);
-    await untilLoginsWork(plane);
+    await waitUntilLoginsWork(plane);
   }
 
   test('is rolled back, and the message leads to the cause', async (t) => {
@@ -58,6 +66,6 @@ describe('a CA that crashes the API server of a single kubeadm node', { skip, ti
   test('does not hold up the next source', async (t) => {
     const next = plane.newMaterial('second');
     await plane.setSource(next);
-    await reportDowntime(t, plane, () => untilRotated(plane, next));
+    await reportDowntime(t, plane, () => waitUntilRotated(plane, next));
   });
 });

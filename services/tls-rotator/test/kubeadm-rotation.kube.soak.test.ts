@@ -4,17 +4,17 @@ import { after, before, describe, test } from 'node:test';
 import { skipWithoutKubeadm } from '../../../test/support/kubeadm/cluster.ts';
 import type { KubeadmNode } from '../../../test/support/kubeadm/node.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import type { Material } from './control-plane.ts';
+import type { SourceSecretData } from './control-plane.ts';
 import {
   CA_PATH,
   type KubeadmPlane,
-  LIMIT,
   logIn,
-  readOn,
+  readNodeFile,
   reportDowntime,
   startKubeadmPlane,
-  untilLoginsWork,
-  untilRotated,
+  WAIT_OPTIONS,
+  waitUntilLoginsWork,
+  waitUntilRotated,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -22,7 +22,7 @@ const skip = await skipWithoutKubeadm();
 describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
   let plane: KubeadmPlane;
   let node: KubeadmNode;
-  let second: Material;
+  let second: SourceSecretData;
   before(async () => {
     plane = await startKubeadmPlane();
     [node] = plane.kube.nodes;
@@ -42,7 +42,7 @@ describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
     second = plane.newMaterial('second');
     await reportDowntime(t, plane, async () => {
       await plane.setSource(second);
-      await untilRotated(plane, second);
+      await waitUntilRotated(plane, second);
     });
     assert.equal(await logInUnderOldCa(), 'oidc:ada');
     assert.match(await plane.tls('status'), /common +True.*exit 0/su);
@@ -51,11 +51,15 @@ describe('a single kubeadm node', { skip, timeout: 1_800_000 }, () => {
   test('dropping the old CA leaves only the new one trusted', async (t) => {
     await reportDowntime(t, plane, async () => {
       await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
-      await waitFor('the file', async () => (await readOn(node, CA_PATH)) === second['ca.crt'], LIMIT);
+      await waitFor(
+        'the file',
+        async () => (await readNodeFile(node, CA_PATH)) === second['ca.crt'],
+        WAIT_OPTIONS,
+      );
       await plane.cluster.until('common', 'Ready', 'True Rotated');
-      await untilLoginsWork(plane);
+      await waitUntilLoginsWork(plane);
     });
     assert.equal(await logInUnderOldCa(), 'status 401');
-    await untilLoginsWork(plane);
+    await waitUntilLoginsWork(plane);
   });
 });

@@ -8,10 +8,10 @@ import {
   probeDuring,
   reportDowntime,
   startKubeadmPlane,
-  untilDelivered,
-  untilLoginsWork,
-  untilRotated,
-  untilStopped,
+  waitUntilDelivered,
+  waitUntilLoginsWork,
+  waitUntilRotated,
+  waitUntilStopped,
 } from './kubeadm-plane.ts';
 
 const skip = await skipWithoutKubeadm();
@@ -48,21 +48,21 @@ describe('two kubeadm nodes', { skip, timeout: 1_800_000 }, () => {
     const next = plane.newMaterial('second');
     const interrupted = await keepLoggingIn(t, async () => {
       await plane.setSource(next);
-      await untilDelivered(plane, next);
+      await waitUntilDelivered(plane, next);
     });
     assert.deepEqual(interrupted, ['cp-1', 'cp-2']);
-    await untilRotated(plane, next);
+    await waitUntilRotated(plane, next);
   });
 
   test('a CA that crashes the first API server never reaches the second', async (t) => {
     const interrupted = await keepLoggingIn(t, async () => {
       await plane.setSource(plane.newMaterial(FATAL_CA));
       assert.match(
-        await untilStopped(plane),
+        await waitUntilStopped(plane),
         /^cp-1: start: .*The old CA was restored, and the API server is ready/u,
       );
     });
     assert.deepEqual(interrupted, ['cp-1']);
-    await untilLoginsWork(plane);
+    await waitUntilLoginsWork(plane);
   });
 });

@@ -1,7 +1,7 @@
-import { type Journal, type NodeFacts, parseJournal } from '../src/rules/node-facts.ts';
-import type { Action, NodeContext } from '../src/rules/node-machine.ts';
+import { type NodeFacts, type NodeJournal, parseJournal } from '../src/rules/node-facts.ts';
+import type { NodeAction, NodeContext } from '../src/rules/node-machine.ts';
 
-export const FAULTS = [
+export const NODE_FAULTS = [
   'the new CA crashes it',
   'the new CA keeps it unready',
   'every start crashes',
@@ -12,24 +12,29 @@ export const FAULTS = [
   'it rejects the new configuration',
   'it reports no hash',
 ] as const;
-export type Fault = (typeof FAULTS)[number];
+export type NodeFault = (typeof NODE_FAULTS)[number];
 
 /** The kubelet's and the API server's times, in milliseconds. */
-export type Times = { stopMs: number; noticeMs: number; crashMs: number; readyMs: number };
+export type NodeTimings = { stopMs: number; noticeMs: number; crashMs: number; readyMs: number };
 /** The slowest times that were measured on a loaded kubeadm node. */
-export const KUBEADM: Times = { stopMs: 30_000, noticeMs: 20_000, crashMs: 500, readyMs: 22_000 };
+export const KUBEADM_TIMINGS: NodeTimings = {
+  stopMs: 30_000,
+  noticeMs: 20_000,
+  crashMs: 500,
+  readyMs: 22_000,
+};
 
 type Process = { id: string; pod: string; loaded: string; startedAtMs: number; endsAtMs?: number };
 
 /** A node on a simulated clock, whose kubelet backs off, keeps only the latest log, and prefers a backup. */
 export class ModelNode {
   nowMs = 1_000_000;
-  readonly faults = new Set<Fault>();
+  readonly faults = new Set<NodeFault>();
   ca = { hash: 'old', atMs: 0 };
   manifest = { isParked: false, atMs: 0, pod: 'pod' };
   process: Process | undefined = { id: 'first', pod: 'pod', loaded: 'old', startedAtMs: 500_000 };
-  journal: { value: Journal; atMs: number } | undefined;
-  lastJournal: Journal | undefined;
+  journal: { value: NodeJournal; atMs: number } | undefined;
+  lastJournal: NodeJournal | undefined;
   canAnnotate = true;
   reloads = false;
   /** The total time for which the API server was not ready. */
@@ -40,9 +45,9 @@ export class ModelNode {
   #startAtMs = 0;
   readonly #backOffMs = new Map<string, number>();
   readonly #blockedUntilMs = new Map<string, number>();
-  readonly #times: Times;
+  readonly #times: NodeTimings;
 
-  constructor(times = KUBEADM) {
+  constructor(times = KUBEADM_TIMINGS) {
     this.#times = times;
   }
 
@@ -77,7 +82,7 @@ export class ModelNode {
     return this.nowMs - process.startedAtMs >= this.#times.readyMs;
   }
 
-  apply(action: Action): void {
+  apply(action: NodeAction): void {
     if (action.do === 'annotate') {
       if (this.canAnnotate) this.#setManifest({ pod: `annotated at ${this.nowMs}` });
       this.note({ ...action.journal, annotated: this.canAnnotate });
@@ -90,7 +95,7 @@ export class ModelNode {
     this.pass(action.do === 'wait' ? 2000 : 250);
   }
 
-  note(value: Journal): void {
+  note(value: NodeJournal): void {
     this.journal = { value, atMs: this.nowMs };
   }
 

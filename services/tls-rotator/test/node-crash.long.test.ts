@@ -5,9 +5,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type DriveResult, driveNode } from '../src/nodes/drive-node.ts';
-import { type Access, createNodeSession, type NodeSession } from '../src/nodes/session.ts';
-import { hashOf } from '../src/rules/certificates.ts';
+import { type DriveNodeResult, driveNode } from '../src/nodes/drive-node.ts';
+import { createNodeSession, type NodeSession, type NodeSessionAccess } from '../src/nodes/session.ts';
+import { sha256Hex } from '../src/rules/certificates.ts';
 import type { OidcSpec } from '../src/spec.ts';
 import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
@@ -24,7 +24,7 @@ describe('a node whose rotator dies', {
   let plane: TestNodes;
   let node: TestNode;
   let session: NodeSession;
-  let access: Access;
+  let access: NodeSessionAccess;
   before(async () => {
     plane = await startNodes({
       count: 1,
@@ -56,7 +56,7 @@ describe('a node whose rotator dies', {
   const drive = (
     bundle: string,
     { dies = Number.POSITIVE_INFINITY, minWaitMs = 0 } = {},
-  ): Promise<DriveResult> => {
+  ): Promise<DriveNodeResult> => {
     let changes = 0;
     const restart = { minimumWaitSeconds: 0, stopTimeoutSeconds: 30, readyTimeoutSeconds: 90 };
     const crashingSession: NodeSession = {
@@ -78,7 +78,7 @@ describe('a node whose rotator dies', {
       oidc: { restart } as OidcSpec,
       plan: {
         attempt: 'first',
-        target: hashOf(bundle),
+        target: sha256Hex(bundle),
         keyTarget: undefined,
         minWaitMs,
         goneTimeoutMs: 30_000,

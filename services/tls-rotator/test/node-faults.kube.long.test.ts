@@ -9,9 +9,14 @@ import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { ingressTlsPath } from '../src/kube/client.ts';
-import { type ControlPlane, type Material, startControlPlane, untilRotated } from './control-plane.ts';
+import {
+  type ControlPlane,
+  type SourceSecretData,
+  startControlPlane,
+  waitUntilRotated,
+} from './control-plane.ts';
 import { runTool } from './pki.ts';
-import { type Json, type Rotator, startRotator } from './support.ts';
+import { type Json, startRotator, type TestRotator } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
@@ -22,7 +27,7 @@ describe('failures on nodes', {
   timeout: 1_200_000,
 }, () => {
   let plane: ControlPlane;
-  let rotator: Rotator;
+  let rotator: TestRotator;
   let node1: TestNode;
   let node2: TestNode;
   before(async () => {
@@ -121,9 +126,9 @@ describe('failures on nodes', {
       ['PEM', await readFile(otherKeyFile, 'utf8')],
       ['PKCS#8', pkcs8],
     ] as const) {
-      const { readSshKey } = await import('../src/ssh/connection.ts');
+      const { normalizeSshKey } = await import('../src/ssh/connection.ts');
       const { default: ssh2 } = await import('ssh2');
-      const parsed = ssh2.utils.parseKey(readSshKey(text));
+      const parsed = ssh2.utils.parseKey(normalizeSshKey(text));
       assert.ok(!(parsed instanceof Error), name);
       const line = `${parsed.type} ${parsed.getPublicSSH().toString('base64')}\n`;
       for (const node of [node1, node2]) await writeFile(node.file('etc/ssh/authorized_keys'), line);
@@ -170,7 +175,7 @@ describe('failures on nodes', {
 
   const setRestart = (restart: Json) => plane.cluster.change('common', { apiServerOIDC: { restart } });
   const waitUntilStopped = (message: RegExp) => waitForCondition('Degraded', 'True RolloutStopped', message);
-  const isTrusting = async (node: TestNode, { 'ca.crt': ca }: Material) =>
+  const isTrusting = async (node: TestNode, { 'ca.crt': ca }: SourceSecretData) =>
     String(await plane.ask(node, '/loaded-ca')).includes(ca.trim());
   const useBackup = async (node: TestNode) => {
     const text = await readFile(node.file(MANIFEST), 'utf8');
@@ -195,7 +200,7 @@ describe('failures on nodes', {
     assert.deepEqual([await plane.caOn(node1), await plane.cluster.textsOf('shop')], [ca, served]);
     await rename(node1.file(`${MANIFEST}.bak`), node1.file('/etc/kubernetes/manifests/.backup'));
     await retry('the backup is hidden');
-    await untilRotated(plane, next);
+    await waitUntilRotated(plane, next);
     assert.ok(await isTrusting(node1, next));
   });
 
@@ -254,7 +259,7 @@ describe('failures on nodes', {
     await node1.setKubeletSpeed();
     await node1.crashUnder(undefined);
     await retry('fixed');
-    await untilRotated(plane, next);
+    await waitUntilRotated(plane, next);
   });
 
   soakTest('resumes after the kubelet was down', async () => {
@@ -271,7 +276,7 @@ describe('failures on nodes', {
     assert.deepEqual([await readPids(node1), await plane.caOn(node1)], [before, ca]);
     await node1.exec('kill', '-CONT', kubelet);
     await setRestart({ stopTimeoutSeconds: 60 });
-    await untilRotated(plane, next);
+    await waitUntilRotated(plane, next);
     assert.ok(await isTrusting(node1, next));
   });
 

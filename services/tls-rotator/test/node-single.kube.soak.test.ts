@@ -5,11 +5,11 @@ import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
-import { kubectlFor } from '../../../test/support/kubectl.ts';
+import { createKubectlShell } from '../../../test/support/kubectl.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ControlPlane, startControlPlane } from './control-plane.ts';
 import { runTool } from './pki.ts';
-import { type Rotator, startRotator } from './support.ts';
+import { startRotator, type TestRotator } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 400 };
 
@@ -18,7 +18,7 @@ describe("a control plane whose only API server is the rotator's own", {
   timeout: 1_200_000,
 }, () => {
   let plane: ControlPlane;
-  let rotator: Rotator;
+  let rotator: TestRotator;
   let node: TestNode;
   before(async () => {
     plane = await startControlPlane({ count: 1 });
@@ -57,7 +57,7 @@ describe("a control plane whose only API server is the rotator's own", {
 
   test('is Degraded when it needs an operator, with an Event and the command that fixes it', async () => {
     const { cluster } = plane;
-    const shell = await kubectlFor({
+    const shell = await createKubectlShell({
       url: `https://${node.address}:6443`,
       ca: plane.plane.ca,
       dir: node.dir,

@@ -4,8 +4,8 @@ import { after, before, describe, test } from 'node:test';
 import { skipWithoutNodes, skipWithoutSystemd } from '../../../test/support/kube-nodes/network.ts';
 import { startNodes, type TestNode, type TestNodes } from '../../../test/support/kube-nodes/nodes.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type Access, createNodeSession, type NodeSession } from '../src/nodes/session.ts';
-import { hashOf } from '../src/rules/certificates.ts';
+import { createNodeSession, type NodeSession, type NodeSessionAccess } from '../src/nodes/session.ts';
+import { sha256Hex } from '../src/rules/certificates.ts';
 import { NO_FILE } from '../src/rules/node-facts.ts';
 import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 
@@ -23,7 +23,7 @@ describe('a node with systemd', {
   let plane: TestNodes;
   let node: TestNode;
   let session: NodeSession;
-  let access: Access;
+  let access: NodeSessionAccess;
   before(async () => {
     plane = await startNodes({
       count: 1,
@@ -50,7 +50,7 @@ describe('a node with systemd', {
     const args = [String(restoreMs)];
     await session.run(access, {
       verb: 'begin',
-      args: [hashOf('next\n')],
+      args: [sha256Hex('next\n')],
       input: `${JSON.stringify(JOURNAL)}\nnext\n`,
     });
     await session.run(access, { verb: 'arm', args });

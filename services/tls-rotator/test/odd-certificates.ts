@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { Der, TAG } from '../src/rules/go-x509/der.ts';
+import { DerReader, TAG } from '../src/rules/go-x509/der.ts';
 import { runTool } from './pki.ts';
 
 type PickRandom = <T>(items: readonly T[]) => T;
@@ -58,7 +58,7 @@ const PIECES = [
 ].map((text) => Buffer.from(text, 'latin1'));
 
 /** Creates a certificate for each kind of key, with every extension that Go looks into. */
-export function makeSamples(dir: string): Buffer[] {
+export function createSampleCertificates(dir: string): Buffer[] {
   const [config, key] = [path.join(dir, 'openssl.cnf'), path.join(dir, 'key.pem')];
   writeFileSync(config, CONFIG);
   return KEYS.map((command, index) => {
@@ -72,7 +72,7 @@ export function makeSamples(dir: string): Buffer[] {
 }
 
 /** Changes one element of a certificate, and corrects the lengths of those around it. */
-export function mutate(sample: Buffer, pick: PickRandom): Buffer {
+export function mutateCertificate(sample: Buffer, pick: PickRandom): Buffer {
   const root = decode(sample);
   const { element, siblings } = pick(flatten(root));
   const edit = () => {
@@ -95,7 +95,7 @@ export function mutate(sample: Buffer, pick: PickRandom): Buffer {
 
 function decode(bytes: Buffer): Element[] {
   const elements: Element[] = [];
-  for (const der = new Der(bytes, 'sample'); !der.isEmpty; ) {
+  for (const der = new DerReader(bytes, 'sample'); !der.isEmpty; ) {
     const { tag, body } = der.any();
     const isExtensionValue = tag === TAG.octets && der.isEmpty && elements[0]?.tag === TAG.oid;
     elements.push({ tag, content: tag & 0x20 || isExtensionValue ? decode(body.rest) : body.rest });

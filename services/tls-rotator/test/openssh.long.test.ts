@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { type Child, startChild } from '@colonnade/embedded/servers';
-import { freePort } from '../../../test/support/free-port.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { inspectApiServer } from '../src/nodes/api-server.ts';
@@ -17,7 +17,7 @@ import { connectSsh } from '../src/ssh/connect.ts';
 import type { SshTarget } from '../src/ssh/connection.ts';
 import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 import { connectOpenSsh } from '../src/ssh/openssh.ts';
-import { makeCa, runTool } from './pki.ts';
+import { createTestCa, runTool } from './pki.ts';
 
 const SSHD = '/usr/sbin/sshd';
 const HOST = '127.0.0.1';
@@ -39,7 +39,7 @@ describe('a node trusted through its host certificate authority', { skip }, () =
     for (const name of ['host', 'authority', 'other', 'user'])
       runTool('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', file(name));
     await mkdir('/run/sshd', { recursive: true });
-    port = await freePort();
+    port = await findFreePort();
     await startCertifiedSshd();
   });
   after(async () => {
@@ -110,7 +110,7 @@ describe('a node trusted through its host certificate authority', { skip }, () =
   });
 
   test("checks the readiness of the node's own API server, and leaves no process behind", async () => {
-    const cluster = makeCa(dir.path, 'cluster');
+    const cluster = createTestCa(dir.path, 'cluster');
     const issued = cluster.issue('apiserver', { names: ['DNS:kubernetes.default.svc'] });
     const server = createTlsServer({ cert: issued.cert, key: issued.key }, (_, response) =>
       response.end('ok'),
@@ -128,9 +128,9 @@ describe('a node trusted through its host certificate authority', { skip }, () =
     assert.equal((await inspectApiServer(ssh, probe)).ready, true);
     const { obstacle } = await inspectApiServer(ssh, { ...probe, serverName: 'elsewhere' });
     assert.match(obstacle?.message ?? '', /not for elsewhere .* but for DNS:kubernetes\.default\.svc/u);
-    const untrusted = await inspectApiServer(ssh, { ...probe, ca: makeCa(dir.path, 'other').cert });
+    const untrusted = await inspectApiServer(ssh, { ...probe, ca: createTestCa(dir.path, 'other').cert });
     assert.equal(untrusted.obstacle?.reason, 'APIServerNotTrusted');
-    const closed = await inspectApiServer(ssh, { ...probe, port: await freePort() });
+    const closed = await inspectApiServer(ssh, { ...probe, port: await findFreePort() });
     assert.deepEqual([closed.ready, closed.obstacle], [false, undefined]);
     assert.match(closed.probeError ?? '', /^127\.0\.0\.1:\d+: ./u);
     const listForwards = () =>

@@ -7,18 +7,18 @@ import { after, before, describe, test } from 'node:test';
 import { createSecureContext, createServer } from 'node:tls';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
-import { kubectlFor, type Shell } from '../../../test/support/kubectl.ts';
+import { createKubectlShell, type KubectlShell } from '../../../test/support/kubectl.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { fingerprintOf, type Issued, makeCa } from './pki.ts';
-import { makeSourceKinds } from './source-kinds.ts';
+import { createTestCa, getFingerprint, type IssuedCertificate } from './pki.ts';
+import { createSourceKinds } from './source-kinds.ts';
 import {
-  type Cluster,
-  createCluster,
+  type ClusterAdmin,
+  callOrThrow,
+  createClusterAdmin,
   type Json,
-  must,
-  type Rotator,
-  restrictedKubeconfig,
   startRotator,
+  type TestRotator,
+  writeRestrictedKubeconfig,
 } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 60_000, everyMs: 100 };
@@ -37,22 +37,22 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
 }, () => {
   const resources = new AsyncDisposableStack();
   let kube: Kube;
-  let shell: Shell;
-  let cluster: Cluster;
-  let rotator: Rotator;
+  let shell: KubectlShell;
+  let cluster: ClusterAdmin;
+  let rotator: TestRotator;
   before(async () => {
     kube = resources.use(await startKube());
-    shell = await kubectlFor(kube);
-    cluster = createCluster(kube.call);
+    shell = await createKubectlShell(kube);
+    cluster = createClusterAdmin(kube.call);
     await shell(findCodeBlocks('## A first rotation')[0] ?? 'false');
     await waitFor(
       'the CRD',
-      () => must(kube.call, 'GET', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses'),
+      () => callOrThrow(kube.call, 'GET', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses'),
       WAIT_OPTIONS,
     );
     for (const name of ['ingress', 'shop', 'blog']) await cluster.namespace(name);
     rotator = resources.use(
-      await startRotator(await restrictedKubeconfig(kube, kube.dir), { LEASE_MS: '15000' }),
+      await startRotator(await writeRestrictedKubeconfig(kube, kube.dir), { LEASE_MS: '15000' }),
     );
     await cluster.apply('common', { ...SPEC, namespaces: ['shop'], deletionPolicy: 'Delete' });
   });
@@ -75,7 +75,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     waitFor(
       'the targets',
       async () => {
-        const { items } = await must(kube.call, 'GET', '/api/v1/secrets');
+        const { items } = await callOrThrow(kube.call, 'GET', '/api/v1/secrets');
         const namespaces = (items as { metadata: Json }[]).map(({ metadata }) => metadata.namespace);
         assert.deepEqual(namespaces.sort(), [...expected, 'ingress'].sort());
         return true;
@@ -92,7 +92,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   });
 
   test('the commands suggested by Degraded create and replace the source', async () => {
-    const ca = makeCa(kube.dir, 'first');
+    const ca = createTestCa(kube.dir, 'first');
     const leaf = ca.issue('ingress');
     for (const [reason, key] of [
       ['SourceMissing', ca.key],
@@ -106,7 +106,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   });
 
   test('ten kinds of source are written in a form that OpenSSL and Go can read', async (t) => {
-    for (const [name, { texts, type, leaf }] of Object.entries(makeSourceKinds(kube.dir)))
+    for (const [name, { texts, type, leaf }] of Object.entries(createSourceKinds(kube.dir)))
       await t.test(name, async () => {
         await cluster.remove(cluster.secretPath('ingress'));
         await cluster.secret('ingress', texts, { type });
@@ -131,12 +131,12 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       });
   });
 
-  const replaceSource = ({ cert, key }: Issued) =>
+  const replaceSource = ({ cert, key }: IssuedCertificate) =>
     cluster.setSecret('ingress', { 'tls.crt': cert, 'tls.key': key });
 
   test('a certificate that drops a host is written only once it is confirmed', async () => {
     const before = await cluster.textsOf('shop');
-    const other = makeCa(kube.dir, 'other').issue('wiki', { names: ['DNS:wiki.test'] });
+    const other = createTestCa(kube.dir, 'other').issue('wiki', { names: ['DNS:wiki.test'] });
     await replaceSource(other);
     const message = await waitForDegraded('SourceUnconfirmed', /does not name 127\.0\.0\.1, localhost,/u);
     await cluster.until('common', 'Ready', 'False SourceUnconfirmed');
@@ -148,7 +148,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
 
   test('a certificate that is not valid yet is compared with the current one right away', async () => {
     const dates = { notBefore: '20980101000000Z', notAfter: '20991231000000Z' };
-    const late = makeCa(kube.dir, 'late').issue('blog', { names: ['DNS:blog.test'], ...dates });
+    const late = createTestCa(kube.dir, 'late').issue('blog', { names: ['DNS:blog.test'], ...dates });
     await replaceSource(late);
     await waitForDegraded(
       'SourceUnconfirmed',
@@ -166,13 +166,13 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   test('a certificate that is not valid yet is written once it becomes valid', async () => {
     const notBefore = new Date(Date.now() + 4000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
     const dates = { notBefore, notAfter: '20991231000000Z' };
-    const early = makeCa(kube.dir, 'fast').issue('wiki', { names: ['DNS:wiki.test'], ...dates });
+    const early = createTestCa(kube.dir, 'fast').issue('wiki', { names: ['DNS:wiki.test'], ...dates });
     await replaceSource(early);
     await waitForCertificate(early.cert);
   });
 
   test('a namespace that becomes a target later keeps its other hosts until the source is confirmed', async () => {
-    const blogCert = makeCa(kube.dir, 'own').issue('blog', { names: ['DNS:blog.test'] });
+    const blogCert = createTestCa(kube.dir, 'own').issue('blog', { names: ['DNS:blog.test'] });
     await cluster.secret('blog', { 'tls.crt': blogCert.cert, 'tls.key': blogCert.key });
     await cluster.change('common', { namespaces: ['blog', 'shop'] });
     const message = await waitForDegraded('SourceUnconfirmed', /^blog: .* does not name blog\.test,/u);
@@ -203,7 +203,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
   });
 
   test('a host that still serves the old certificate is reported until it reloads', async () => {
-    const old = makeCa(kube.dir, 'old');
+    const old = createTestCa(kube.dir, 'old');
     let context = createSecureContext(old);
     await using server = createServer(
       { SNICallback: (name, done) => done(null, name === 'shop.test' ? context : undefined) },
@@ -220,7 +220,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await cluster.merge('/apis/networking.k8s.io/v1/namespaces/shop/ingresses/web/status', { status });
     const message = await waitForDegraded(
       'OtherCertificate',
-      new RegExp(`^shop.test at 127.0.0.1 .*${fingerprintOf(old.cert)}`, 'u'),
+      new RegExp(`^shop.test at 127.0.0.1 .*${getFingerprint(old.cert)}`, 'u'),
     );
     const { 'tls.crt': mismatchedCert = '', 'tls.key': key } = (await cluster.textsOf('shop')) ?? {};
     context = createSecureContext({ cert: mismatchedCert, key });
@@ -235,7 +235,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       namespace: 'shop',
       host: 'shop.test',
       address: '127.0.0.1',
-      fingerprint: fingerprintOf(cert),
+      fingerprint: getFingerprint(cert),
     };
     assert.deepEqual((await cluster.status('common')).served?.hosts, [host]);
     await cluster.change('common', { verify: { enabled: false } });
@@ -246,7 +246,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     const apiPath = `${cluster.secretPath('shop')}?fieldManager=argocd-controller`;
     const secret = { apiVersion: 'v1', kind: 'Secret', data: { 'tls.crt': 'eA==' } };
     const apply = (extraQuery: string) =>
-      must(kube.call, 'PATCH', apiPath + extraQuery, secret, 'application/apply-patch+yaml');
+      callOrThrow(kube.call, 'PATCH', apiPath + extraQuery, secret, 'application/apply-patch+yaml');
     await assert.rejects(apply(''), /conflict with \\"colonnade-tls-rotator/u);
     for (let overwrites = 0; overwrites < 3; overwrites += 1) {
       await apply('&force=true');
@@ -271,17 +271,17 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
         messageExpression: "'needs an owner: ' + string(object.data['tls.key'])",
       },
     ];
-    await must(kube.call, 'POST', `${admission}ies`, {
+    await callOrThrow(kube.call, 'POST', `${admission}ies`, {
       metadata,
       spec: { matchConstraints: { resourceRules }, validations },
     });
-    await must(kube.call, 'POST', `${admission}ybindings`, {
+    await callOrThrow(kube.call, 'POST', `${admission}ybindings`, {
       metadata,
       spec: { policyName: 'owner', validationActions: ['Deny'] },
     });
     for (const name of ['team-a', 'team-b']) await cluster.namespace(name);
     const [quotas, hard] = ['/api/v1/namespaces/team-a/resourcequotas', { 'count/secrets': '0' }];
-    await must(kube.call, 'POST', quotas, { metadata, spec: { hard } });
+    await callOrThrow(kube.call, 'POST', quotas, { metadata, spec: { hard } });
     await cluster.merge(`${quotas}/owner/status`, { status: { hard, used: hard } });
     for (const name of ['team-a', 'team-b']) {
       const dryRun = () =>

@@ -4,10 +4,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 /** A test certificate and its key, generated with `openssl`. */
-export type Issued = { cert: string; key: string; certFile: string; keyFile: string };
-export type Authority = Issued & {
-  issue(name: string, options?: IssueOptions): Issued;
-  intermediate(name: string): Authority;
+export type IssuedCertificate = { cert: string; key: string; certFile: string; keyFile: string };
+export type TestCa = IssuedCertificate & {
+  issue(name: string, options?: IssueOptions): IssuedCertificate;
+  intermediate(name: string): TestCa;
 };
 type IssueOptions = {
   names?: readonly string[];
@@ -24,7 +24,7 @@ let serial = 0;
  * Creates a self-signed certificate authority.
  * @param serial OpenSSL accepts a negative serial number, but Go rejects it
  */
-export function makeCa(dir: string, name: string, serial?: string): Authority {
+export function createTestCa(dir: string, name: string, serial?: string): TestCa {
   const files = allocatePaths(dir, name);
   generateKey(files.keyFile);
   const serialArgs = serial === undefined ? [] : ['-set_serial', serial];
@@ -43,11 +43,11 @@ export function makeCa(dir: string, name: string, serial?: string): Authority {
     '-out',
     certFile,
   );
-  return authority(dir, files);
+  return loadTestCa(dir, files);
 }
 
 /** Returns a CA certificate that expires in the given number of days. */
-export function expiringCa(dir: string, days: number): string {
+export function createExpiringCa(dir: string, days: number): string {
   const files = allocatePaths(dir, 'expiring');
   generateKey(files.keyFile);
   const { keyFile, certFile } = files;
@@ -56,11 +56,11 @@ export function expiringCa(dir: string, days: number): string {
 }
 
 /** Formats a time for `notBefore` or `notAfter`. */
-export const inDays = (days: number): string =>
+export const formatDaysFromNow = (days: number): string =>
   new Date(Date.now() + days * 86_400_000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
 
 /** Issues certificates with an existing CA. */
-export function authority(dir: string, files: { certFile: string; keyFile: string }): Authority {
+export function loadTestCa(dir: string, files: { certFile: string; keyFile: string }): TestCa {
   const sign = (name: string, extensions: string, { notBefore, notAfter, key }: IssueOptions) => {
     const leafFiles = allocatePaths(dir, name);
     if (key === undefined) generateKey(leafFiles.keyFile);
@@ -101,7 +101,7 @@ export function authority(dir: string, files: { certFile: string; keyFile: strin
       );
     },
     intermediate: (name) =>
-      authority(dir, sign(name, 'basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\n', {})),
+      loadTestCa(dir, sign(name, 'basicConstraints=critical,CA:TRUE\nkeyUsage=keyCertSign\n', {})),
   };
 }
 
@@ -148,7 +148,7 @@ function allocatePaths(dir: string, name: string) {
   return { certFile: `${base}.crt`, keyFile: `${base}.key` };
 }
 
-function readIssued({ certFile, keyFile }: { certFile: string; keyFile: string }): Issued {
+function readIssued({ certFile, keyFile }: { certFile: string; keyFile: string }): IssuedCertificate {
   return { certFile, keyFile, cert: readFileSync(certFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
 }
 
@@ -165,6 +165,6 @@ function openssl(...args: string[]): void {
 }
 
 /** Returns the SHA-256 of the first certificate in a PEM string, formatted as in a status. */
-export function fingerprintOf(pem: string): string {
+export function getFingerprint(pem: string): string {
   return new X509Certificate(pem).fingerprint256.replaceAll(':', '').toLowerCase();
 }

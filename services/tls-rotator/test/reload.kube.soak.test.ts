@@ -7,14 +7,14 @@ import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  allTakeFreshTokens,
   CONFIG_PATH,
   type ControlPlane,
   rotateTo,
   startControlPlane,
-  untilRotated,
+  waitUntilFreshTokensAccepted,
+  waitUntilRotated,
 } from './control-plane.ts';
-import { type Rotator, startRotator } from './support.ts';
+import { startRotator, type TestRotator } from './support.ts';
 
 const WAIT_OPTIONS = { limitMs: 200_000, everyMs: 200 };
 const METRICS_ROLE = '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/colonnade-tls-rotator-reload';
@@ -24,7 +24,7 @@ describe('API servers that reload their authentication configuration', {
   timeout: 1_200_000,
 }, () => {
   let plane: ControlPlane;
-  let rotator: Rotator;
+  let rotator: TestRotator;
   let node1: TestNode;
   let node2: TestNode;
   before(async () => {
@@ -63,7 +63,7 @@ describe('API servers that reload their authentication configuration', {
   };
 
   test('get the new CA alongside the old one, without a restart', async () => {
-    await allTakeFreshTokens(plane);
+    await waitUntilFreshTokensAccepted(plane);
     const before = await readPids();
     await plane.cluster.apply('common', plane.spec(buildReloadSpec()));
     await waitForCondition('Ready', 'True Rotated');
@@ -76,7 +76,7 @@ describe('API servers that reload their authentication configuration', {
         for (const line of ca.trim().split('\n')) assert.ok(text.includes(line), node.name);
       assert.equal(await fetchLoadedHash(node), createHash('sha256').update(text).digest('hex'));
     }
-    await allTakeFreshTokens(plane);
+    await waitUntilFreshTokensAccepted(plane);
     assert.deepEqual(await readPids(), before);
     const steps = rotator.log().filter(({ msg }) => msg === 'node step');
     assert.deepEqual(
@@ -139,7 +139,7 @@ describe('API servers that reload their authentication configuration', {
     await plane.cluster.setSecret('ingress', next);
     await waitFor('the next one', async () => (await readNodeConfig(node1)) !== refused, WAIT_OPTIONS);
     await repairIssuer();
-    await untilRotated(plane, next);
+    await waitUntilRotated(plane, next);
     const steps = rotator.log().filter(({ msg, node }) => msg === 'node step' && node === 'node-1');
     assert.deepEqual(
       steps.slice(-5).map(({ step }) => step),
@@ -164,7 +164,7 @@ describe('API servers that reload their authentication configuration', {
     await waitForCondition('Ready', 'True Rotated');
     const currentPids = await readPids();
     assert.ok(currentPids.every((pid, i) => pid !== running[i]));
-    await allTakeFreshTokens(plane);
+    await waitUntilFreshTokensAccepted(plane);
     assert.equal(binding.status, 200);
   });
 });

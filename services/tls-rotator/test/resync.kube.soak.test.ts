@@ -10,20 +10,20 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   createKubeClient,
   type KubeClient,
+  type KubeSecret,
   MERGE_PATCH,
-  type Secret,
   secretPath,
 } from '../src/kube/client.ts';
-import { viewOf, writeTarget } from '../src/secrets/write-target.ts';
-import { makeCa } from './pki.ts';
+import { toTargetView, writeTarget } from '../src/secrets/write-target.ts';
+import { createTestCa } from './pki.ts';
 import {
   applyManifests,
-  type Cluster,
-  createCluster,
-  type Rotator,
-  restrictedKubeconfig,
+  type ClusterAdmin,
+  createClusterAdmin,
   startRotator,
+  type TestRotator,
   writeKubeconfig,
+  writeRestrictedKubeconfig,
 } from './support.ts';
 
 const POLICY = `apiVersion: audit.k8s.io/v1
@@ -51,12 +51,12 @@ describe('a rotator on a real API server that logs its requests', {
 }, () => {
   let dir: TempDir;
   let kube: Kube;
-  let cluster: Cluster;
+  let cluster: ClusterAdmin;
   before(async () => {
     dir = await tempDir('resync');
     kube = await startKube({ auditPolicy: POLICY });
     await applyManifests(kube.call);
-    cluster = createCluster(kube.call);
+    cluster = createClusterAdmin(kube.call);
     await cluster.namespace('ingress');
   });
   after(async () => {
@@ -69,7 +69,7 @@ describe('a rotator on a real API server that logs its requests', {
     return lines.map((line) => JSON.parse(line) as AuditLine).filter(({ user }) => user.username === ROTATOR);
   };
   const isWrite = ({ verb }: AuditLine) => !['get', 'list', 'watch'].includes(verb);
-  const readMetric = async ({ service }: Rotator, prefix: string) => {
+  const readMetric = async ({ service }: TestRotator, prefix: string) => {
     const text = await (await fetch(`${service.url}/metrics`)).text();
     const line = text.split('\n').find((candidate) => candidate.startsWith(prefix));
     return Number(line?.split(' ').at(-1) ?? '0');
@@ -81,12 +81,12 @@ describe('a rotator on a real API server that logs its requests', {
   };
 
   test('writes nothing on idle resyncs, and uses no more memory after a hundred of them', async () => {
-    const ca = makeCa(dir.path, 'ca');
+    const ca = createTestCa(dir.path, 'ca');
     const leaf = ca.issue('ingress');
     const texts = { 'tls.crt': leaf.cert, 'tls.key': leaf.key };
     await cluster.secret('ingress', { ...texts, 'ca.crt': ca.cert });
     for (let i = 0; i < NAMESPACES; i += 1) await cluster.namespace(`n${i}`);
-    await using rotator = await startRotator(await restrictedKubeconfig(kube, dir.path), {
+    await using rotator = await startRotator(await writeRestrictedKubeconfig(kube, dir.path), {
       RESYNC_MS: '100',
     });
     await cluster.apply('common', {
@@ -161,7 +161,7 @@ describe('a rotator on a real API server that logs its requests', {
       return { busy: racingClient, found: counts };
     };
     const write = async (racingClient: KubeClient) => {
-      const existing = viewOf(await client.request<Secret>('GET', path));
+      const existing = toTargetView(await client.request<KubeSecret>('GET', path));
       const job = {
         namespace: 'busy',
         secretName: 'ingress-tls',

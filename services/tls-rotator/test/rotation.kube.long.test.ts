@@ -2,23 +2,23 @@ import assert from 'node:assert/strict';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { cliProgram } from '../../../test/support/bundles.ts';
+import { getCliPath } from '../../../test/support/bundles.ts';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import { startRealBus } from '../../../test/support/real-bus.ts';
 import { runInPipe } from '../../../test/support/terminal.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
-  allTakeFreshTokens,
   type ControlPlane,
-  type Material,
   rotateTo,
+  type SourceSecretData,
   startControlPlane,
+  waitUntilFreshTokensAccepted,
 } from './control-plane.ts';
-import { fingerprintOf } from './pki.ts';
+import { getFingerprint } from './pki.ts';
 import { startRotator } from './support.ts';
 
-const CLI = cliProgram();
+const CLI = getCliPath();
 const WAIT_OPTIONS = { limitMs: 240_000, everyMs: 200 };
 
 describe('a control plane of three API servers', {
@@ -47,7 +47,7 @@ describe('a control plane of three API servers', {
         cwd: import.meta.dirname,
       })
     ).stdout;
-  const serve = (material: Partial<Material> = {}) =>
+  const serve = (material: Partial<SourceSecretData> = {}) =>
     plane.issuer.serve({ cert: material['tls.crt'] ?? '', key: material['tls.key'] ?? '' });
   const nodes = () => plane.plane.nodes;
   const waitForCondition = (type: string, expected: string) => plane.cluster.until('common', type, expected);
@@ -57,7 +57,7 @@ describe('a control plane of three API servers', {
     );
 
   test('is left alone if it already trusts the source', async () => {
-    await allTakeFreshTokens(plane);
+    await waitUntilFreshTokensAccepted(plane);
     const before = await readPids();
     const { hostname, port } = new URL(plane.issuer.url);
     const verify = { hosts: [hostname], port: Number(port) };
@@ -104,7 +104,7 @@ describe('a control plane of three API servers', {
       currentPids.every((pid, i) => pid !== before[i]),
       'every API server is another process',
     );
-    await allTakeFreshTokens(plane);
+    await waitUntilFreshTokensAccepted(plane);
     const status = await plane.cluster.status('common');
     assert.deepEqual(
       status.nodes?.map(({ phase }) => phase),
@@ -127,17 +127,17 @@ describe('a control plane of three API servers', {
     );
     assert.deepEqual(
       status.nodes?.map(({ fingerprint }) => fingerprint),
-      files.map(fingerprintOf),
+      files.map(getFingerprint),
     );
     assert.equal(
       status.served?.hosts[0]?.fingerprint,
-      fingerprintOf((await plane.cluster.textsOf('ingress'))?.['tls.crt'] ?? ''),
+      getFingerprint((await plane.cluster.textsOf('ingress'))?.['tls.crt'] ?? ''),
     );
     const output = await runTlsCommand('status');
     for (const [index, file] of files.entries())
       assert.match(
         output,
-        new RegExp(`^node-${index + 1} .* Done .* ${fingerprintOf(file).slice(0, 12)}$`, 'mu'),
+        new RegExp(`^node-${index + 1} .* Done .* ${getFingerprint(file).slice(0, 12)}$`, 'mu'),
       );
   });
 
@@ -163,7 +163,7 @@ describe('a control plane of three API servers', {
       WAIT_OPTIONS,
     );
     await waitForCondition('Ready', 'True Rotated');
-    await allTakeFreshTokens(plane);
+    await waitUntilFreshTokensAccepted(plane);
     assert.equal((await plane.cluster.status('common')).trust?.dropOldAt, undefined);
   });
 

@@ -4,15 +4,15 @@ import { skipWithoutKube } from '../../../test/support/find-kube.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { type Authority, fingerprintOf, makeCa } from './pki.ts';
+import { createTestCa, getFingerprint, type TestCa } from './pki.ts';
 import {
   applyManifests,
-  type Cluster,
-  createCluster,
-  must,
-  type Rotator,
-  restrictedKubeconfig,
+  type ClusterAdmin,
+  callOrThrow,
+  createClusterAdmin,
   startRotator,
+  type TestRotator,
+  writeRestrictedKubeconfig,
 } from './support.ts';
 
 type Material = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
@@ -22,20 +22,20 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
 }, () => {
   let dir: TempDir;
   let kube: Kube;
-  let cluster: Cluster;
-  let rotator: Rotator;
-  let ca: Authority;
+  let cluster: ClusterAdmin;
+  let rotator: TestRotator;
+  let ca: TestCa;
   let material: Material;
   before(async () => {
     dir = await tempDir('secrets');
-    ca = makeCa(dir.path, 'ca');
+    ca = createTestCa(dir.path, 'ca');
     material = createMaterial();
     kube = await startKube();
     await applyManifests(kube.call);
-    cluster = createCluster(kube.call);
+    cluster = createClusterAdmin(kube.call);
     await cluster.namespace('ingress');
     await cluster.secret('ingress', material, { type: 'kubernetes.io/tls' });
-    rotator = await startRotator(await restrictedKubeconfig(kube, dir.path));
+    rotator = await startRotator(await writeRestrictedKubeconfig(kube, dir.path));
   });
   after(async () => {
     await rotator?.[Symbol.asyncDispose]();
@@ -122,7 +122,8 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await waitForCondition('common', 'Ready', 'True Rotated');
     await waitFor(
       'the status of this source',
-      async () => (await cluster.status('common')).source?.fingerprint === fingerprintOf(material['tls.crt']),
+      async () =>
+        (await cluster.status('common')).source?.fingerprint === getFingerprint(material['tls.crt']),
     );
     const namespaces = ['shop', 'empty', 'later', 'default'];
     const before = await readVersions(namespaces);
@@ -312,7 +313,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   });
 
   test('the service account cannot read other Secrets or create other Leases', async () => {
-    const { status: tokenStatus } = await must(
+    const { status: tokenStatus } = await callOrThrow(
       kube.call,
       'POST',
       '/api/v1/namespaces/colonnade/serviceaccounts/tls-rotator/token',
@@ -330,7 +331,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
   });
 
   test('a second replica writes nothing while the first leads, and takes over when it is gone', async () => {
-    await using second = await startRotator(await restrictedKubeconfig(kube, dir.path));
+    await using second = await startRotator(await writeRestrictedKubeconfig(kube, dir.path));
     await cluster.apply('handed', buildSpec({ namespaces: ['shop'] }));
     await waitForCondition('handed', 'Ready', 'True Rotated');
     assert.ok(!second.log().some((entry) => entry.msg === 'target written'));

@@ -1,11 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { type Issued, makeCa } from './pki.ts';
+import { createTestCa, type IssuedCertificate } from './pki.ts';
 
 type SourceKind = { texts: Record<string, string>; leaf: string; type: string };
 
 /** Creates source Secrets in the forms that cert-manager's issuers write and that people assemble by hand. */
-export function makeSourceKinds(dir: string): Record<string, SourceKind> {
-  const root = makeCa(dir, 'root');
+export function createSourceKinds(dir: string): Record<string, SourceKind> {
+  const root = createTestCa(dir, 'root');
   const intermediate = root.intermediate('middle');
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
   const pkcs1 = String(rsa.export({ type: 'pkcs1', format: 'pem' }));
@@ -14,8 +14,8 @@ export function makeSourceKinds(dir: string): Record<string, SourceKind> {
   const expired = root.issue('expired', { notAfter: '20210101000000Z' }).cert;
   const issue = (key?: string) => intermediate.issue('ingress', key === undefined ? {} : { key });
   const buildKind = (
-    leaf: Issued,
-    change: (leaf: Issued) => SourceKind['texts'],
+    leaf: IssuedCertificate,
+    change: (leaf: IssuedCertificate) => SourceKind['texts'],
     type = 'kubernetes.io/tls',
   ): SourceKind => ({
     texts: { 'tls.crt': leaf.cert + intermediate.cert, 'tls.key': leaf.key, ...change(leaf) },

@@ -9,7 +9,7 @@ import { startRealBus } from '../../../test/support/real-bus.ts';
 import { skipWithout } from '../../../test/support/servers.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createLateBus } from '../src/record/late-bus.ts';
+import { createDeferredBus } from '../src/record/late-bus.ts';
 import { openSpool, type SpoolItem } from '../src/record/spool.ts';
 
 const buildItem = (number: number): SpoolItem => ({
@@ -88,7 +88,7 @@ test('starts without NATS, and publishes spooled messages once it is available',
   const { port } = new URL(real.nats.url);
   await real.nats.kill('SIGKILL');
   const logger = { info: () => {}, warn: () => {}, error: () => {} } as never;
-  await using bus = createLateBus(
+  await using bus = createDeferredBus(
     {
       natsUrl: `nats://127.0.0.1:${port}`,
       natsNkeySeed: createSecret(real.nkeySeedOf('tls-rotator')),

@@ -5,16 +5,16 @@ import { startChild } from '@colonnade/embedded/servers';
 import { createLogger } from '@colonnade/service-kit';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { parseAllDocuments } from 'yaml';
-import { programOf } from '../../../test/support/bundles.ts';
+import { getProgramPath } from '../../../test/support/bundles.ts';
 import type { Kube } from '../../../test/support/kube.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { readTlsRotatorConfig } from '../src/config.ts';
 import { createTlsRotator, type TlsRotator } from '../src/service.ts';
-import type { Status } from '../src/status.ts';
+import type { IngressTlsStatus } from '../src/status.ts';
 
 export type Json = Record<string, unknown>;
-export type Call = Kube['call'];
+export type KubeCall = Kube['call'];
 
 const MANIFESTS = new URL('../../../infra/kubernetes/tls-rotator/', import.meta.url);
 const INGRESS_TLS_PATH = '/apis/tls.dropapp.ru/v1alpha1/ingresstlses';
@@ -32,13 +32,13 @@ const PATHS: Readonly<Record<string, (namespace: string) => string>> = {
 };
 
 /** Applies the shipped manifests like `kubectl apply -f`, in the order given in docs/automation/tls-rotation.md. */
-export async function applyManifests(call: Call): Promise<void> {
+export async function applyManifests(call: KubeCall): Promise<void> {
   for (const file of ['namespace.yaml', 'crd.yaml', 'rbac.yaml', 'deployment.yaml']) {
     for (const document of parseAllDocuments(await readFile(new URL(file, MANIFESTS), 'utf8'))) {
       const object = document.toJS() as { kind: string; metadata: { namespace?: string } };
       const apiPath = PATHS[object.kind]?.(object.metadata.namespace ?? '') ?? '';
       // Validate strictly, because an unknown field is a bug in our manifests.
-      await must(call, 'POST', `${apiPath}?fieldValidation=Strict`, object as unknown as Json);
+      await callOrThrow(call, 'POST', `${apiPath}?fieldValidation=Strict`, object as unknown as Json);
     }
   }
   await waitFor('the CRD', async () => (await call('GET', INGRESS_TLS_PATH)).status === 200, {
@@ -46,8 +46,8 @@ export async function applyManifests(call: Call): Promise<void> {
   });
 }
 
-export async function must(
-  call: Call,
+export async function callOrThrow(
+  call: KubeCall,
   method: string,
   apiPath: string,
   body?: Json,
@@ -67,12 +67,12 @@ function toPlainSafe(value: Value): unknown {
 }
 
 /** Writes a kubeconfig for the service account, which has only the permissions in rbac.yaml. */
-export async function restrictedKubeconfig(
+export async function writeRestrictedKubeconfig(
   kube: Pick<Kube, 'call' | 'url' | 'ca'>,
   dir: string,
 ): Promise<string> {
   const apiPath = '/api/v1/namespaces/colonnade/serviceaccounts/tls-rotator/token';
-  const { status } = await must(kube.call, 'POST', apiPath, { spec: { expirationSeconds: 7200 } });
+  const { status } = await callOrThrow(kube.call, 'POST', apiPath, { spec: { expirationSeconds: 7200 } });
   const { token } = status as { token: string };
   return writeKubeconfig(dir, { url: kube.url, ca: kube.ca, token });
 }
@@ -102,13 +102,13 @@ export async function writeKubeconfig(
   return file;
 }
 
-export type Rotator = AsyncDisposable & { service: TlsRotator; log: () => Json[]; spoolDir: string };
+export type TestRotator = AsyncDisposable & { service: TlsRotator; log: () => Json[]; spoolDir: string };
 
 /** Starts the service in this process with short timeouts, and captures its log. */
 export async function startRotator(
   kubeconfigFile: string,
   env: Readonly<Record<string, string>> = {},
-): Promise<Rotator> {
+): Promise<TestRotator> {
   const dir: TempDir = await tempDir('rotator');
   const lines: Json[] = [];
   const logger = createLogger({
@@ -160,7 +160,7 @@ export async function startRotatorProcess(
   const baseEnv = { PATH, NODE_COMPILE_CACHE, ...buildRotatorEnv(kubeconfigFile, path.join(dir, 'spool')) };
   const child = await startChild({
     command: process.execPath,
-    args: [programOf('tls-rotator')],
+    args: [getProgramPath('tls-rotator')],
     logFile,
     env: { ...baseEnv, ...env },
   });
@@ -180,16 +180,20 @@ export async function startRotatorProcess(
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
 /** Helpers that act on a cluster as its administrator. */
-export function createCluster(call: Call) {
+export function createClusterAdmin(call: KubeCall) {
   const secretPath = (namespace: string, name = 'ingress-tls') =>
     `/api/v1/namespaces/${namespace}/secrets/${name}`;
   const merge = (apiPath: string, body: Json) =>
-    must(call, 'PATCH', apiPath, body, 'application/merge-patch+json');
+    callOrThrow(call, 'PATCH', apiPath, body, 'application/merge-patch+json');
   return {
     merge,
     secretPath,
     namespace: (name: string) =>
-      must(call, 'POST', '/api/v1/namespaces', { apiVersion: 'v1', kind: 'Namespace', metadata: { name } }),
+      callOrThrow(call, 'POST', '/api/v1/namespaces', {
+        apiVersion: 'v1',
+        kind: 'Namespace',
+        metadata: { name },
+      }),
     async secret(
       namespace: string,
       texts: Readonly<Record<string, string>>,
@@ -198,7 +202,7 @@ export function createCluster(call: Call) {
     ) {
       const data = Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, base64(text)]));
       const body = { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace }, data, ...overrides };
-      return must(call, 'POST', `/api/v1/namespaces/${namespace}/secrets`, body);
+      return callOrThrow(call, 'POST', `/api/v1/namespaces/${namespace}/secrets`, body);
     },
     setSecret: (namespace: string, texts: Readonly<Record<string, string | null>>, name?: string) =>
       merge(secretPath(namespace, name), {
@@ -214,9 +218,10 @@ export function createCluster(call: Call) {
         Object.entries(data).map(([key, text]) => [key, Buffer.from(text, 'base64').toString('utf8')]),
       );
     },
-    objectOf: async (namespace: string, name?: string) => must(call, 'GET', secretPath(namespace, name)),
+    objectOf: async (namespace: string, name?: string) =>
+      callOrThrow(call, 'GET', secretPath(namespace, name)),
     apply: (name: string, spec: Json) =>
-      must(call, 'POST', INGRESS_TLS_PATH, {
+      callOrThrow(call, 'POST', INGRESS_TLS_PATH, {
         apiVersion: 'tls.dropapp.ru/v1alpha1',
         kind: 'IngressTLS',
         metadata: { name },
@@ -228,8 +233,12 @@ export function createCluster(call: Call) {
     remove: (apiPath: string) => call('DELETE', apiPath),
     removeIngress: (name: string) => call('DELETE', `${INGRESS_TLS_PATH}/${name}`),
     ingressThere: async (name: string) => (await call('GET', `${INGRESS_TLS_PATH}/${name}`)).status === 200,
-    async status(name: string): Promise<Status & { conditions: NonNullable<Status['conditions']> }> {
-      const { status = {} } = (await must(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as { status?: Status };
+    async status(
+      name: string,
+    ): Promise<IngressTlsStatus & { conditions: NonNullable<IngressTlsStatus['conditions']> }> {
+      const { status = {} } = (await callOrThrow(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as {
+        status?: IngressTlsStatus;
+      };
       return { conditions: [], ...status };
     },
     /**
@@ -252,7 +261,7 @@ export function createCluster(call: Call) {
      */
     untilEvent(pattern: RegExp): Promise<string[]> {
       const poll = async () => {
-        const { items } = await must(call, 'GET', '/api/v1/namespaces/default/events');
+        const { items } = await callOrThrow(call, 'GET', '/api/v1/namespaces/default/events');
         const lines = (items as Json[]).map((event) =>
           [event.reportingComponent, event.type, event.reason, event.message].join(' '),
         );
@@ -264,7 +273,7 @@ export function createCluster(call: Call) {
     async condition(name: string, type: string): Promise<string> {
       const { conditions, observedGeneration } = await this.status(name);
       const condition = conditions.find((candidate) => candidate.type === type);
-      const { metadata } = (await must(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as {
+      const { metadata } = (await callOrThrow(call, 'GET', `${INGRESS_TLS_PATH}/${name}`)) as {
         metadata: { generation: number };
       };
       return observedGeneration === metadata.generation
@@ -274,4 +283,4 @@ export function createCluster(call: Call) {
   };
 }
 
-export type Cluster = ReturnType<typeof createCluster>;
+export type ClusterAdmin = ReturnType<typeof createClusterAdmin>;

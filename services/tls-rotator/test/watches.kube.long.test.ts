@@ -4,13 +4,13 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { freePort } from '../../../test/support/free-port.ts';
+import { findFreePort } from '../../../test/support/free-port.ts';
 import { type Kube, startKube } from '../../../test/support/kube.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { createKubeClient, type KubeClient } from '../src/kube/client.ts';
 import { type Reflector, startReflector } from '../src/kube/reflector.ts';
-import { createCluster, must, writeKubeconfig } from './support.ts';
+import { callOrThrow, createClusterAdmin, writeKubeconfig } from './support.ts';
 
 /** A proxy to the API server that can go silent, keeping connections open but forwarding nothing. */
 async function startSilenceableProxy(
@@ -85,7 +85,7 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
   };
   const waitForKey = (reflector: Reflector<string>, key: string) =>
     waitFor(key, () => reflector.get(key) !== undefined, { limitMs: 90_000 });
-  const cluster = () => createCluster(kube.call);
+  const cluster = () => createClusterAdmin(kube.call);
 
   test('lists objects, follows changes and drops deleted ones', async () => {
     await using reflector = await open(kube.url);
@@ -125,7 +125,7 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
     const [group, name] = ['colonnade.test', 'late.colonnade.test'];
     const schema = { openAPIV3Schema: { type: 'object' } };
     const version = (name: string, storage: boolean) => ({ name, served: true, storage, schema });
-    await must(kube.call, 'POST', crds, {
+    await callOrThrow(kube.call, 'POST', crds, {
       metadata: { name },
       spec: {
         group,
@@ -135,8 +135,8 @@ describe('a reflector', { skip: await skipWithoutKube() }, () => {
       },
     });
     const object = { apiVersion: `${group}/v1`, kind: 'Late', metadata: { name: 'one' } };
-    await waitFor('the CRD', () => must(kube.call, 'POST', `/apis/${group}/v1/late`, object));
-    const clientConfig = { url: `https://127.0.0.1:${await freePort()}` };
+    await waitFor('the CRD', () => callOrThrow(kube.call, 'POST', `/apis/${group}/v1/late`, object));
+    const clientConfig = { url: `https://127.0.0.1:${await findFreePort()}` };
     await cluster().merge(`${crds}/${name}`, {
       spec: {
         versions: [version('v1', false), version('v2', true)],

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Stack } from '@colonnade/embedded';
-import type { Row } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
-import { residentMiB } from '../parts/memory.ts';
-import { processorUs } from '../parts/processor.ts';
+import type { BenchRow } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
+import { readResidentMiB } from '../parts/memory.ts';
+import { readProcessCpuUs } from '../parts/processor.ts';
 
 /** The size of the measured storm. `workers` is per master. */
 export const STORM = { masters: 50, workers: 5, minions: 10_000 };
@@ -15,7 +15,10 @@ const SINK_FLUSH_MS = 2000;
  * Starts measuring the cost of a storm against one merger.
  * @returns a function to call with the storm's duration in seconds once it is over
  */
-export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (durationS: number) => Promise<Row[]> {
+export function measureCosts(
+  stack: Stack,
+  cache: 'cold' | 'warm',
+): (durationS: number) => Promise<BenchRow[]> {
   const servers = {
     Redis: stack.redis.pid,
     'pillar-merger': stack.mergers[0]?.pid ?? 0,
@@ -26,15 +29,15 @@ export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (durationS: 
   const before = Object.entries({ ...servers, client: process.pid }).map(([name, pid]) => ({
     name,
     pid,
-    us: processorUs(pid),
+    us: readProcessCpuUs(pid),
   }));
-  const buildRow = (what: string, unit: string, value: number): Row => ({
+  const buildRow = (what: string, unit: string, value: number): BenchRow => ({
     what: `${cache} storm: ${what}`,
     unit,
     better: 'lower',
-    ours: spreadOf([value]),
+    ours: computeSpread([value]),
   });
-  const buildSumRow = (what: string, unit: string, parts: (readonly [string, number])[]): Row => ({
+  const buildSumRow = (what: string, unit: string, parts: (readonly [string, number])[]): BenchRow => ({
     ...buildRow(
       what,
       unit,
@@ -45,12 +48,12 @@ export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (durationS: 
   return async (durationS) => {
     await sleep(SINK_FLUSH_MS);
     const cpuUsage = before.map(
-      ({ name, pid, us }) => [name, (processorUs(pid) - us) / STORM.minions] as const,
+      ({ name, pid, us }) => [name, (readProcessCpuUs(pid) - us) / STORM.minions] as const,
     );
     const processor = buildSumRow('processor time a minion', 'µs', cpuUsage);
     if (cache === 'warm') {
       const memory = Object.entries({ ...servers, 'pillar-api': stack.api.pid }).map(
-        async ([name, pid]) => [name, await residentMiB(pid)] as const,
+        async ([name, pid]) => [name, await readResidentMiB(pid)] as const,
       );
       return [processor, buildSumRow('memory', 'MiB', await Promise.all(memory))];
     }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Reboot, simulateReboot } from './reboot.ts';
+import { type RebootScenario, simulateReboot } from './reboot.ts';
 
 test('the duration of a reboot depends on its bottleneck: processes, cores or Salt', () => {
-  const run = (overrides: Partial<Reboot>) =>
+  const run = (overrides: Partial<RebootScenario>) =>
     simulateReboot({
       minions: 1000,
       workers: 10,

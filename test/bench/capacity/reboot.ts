@@ -1,19 +1,19 @@
 /** A kind of process that every merge passes through. Each of its `processes` handles one merge at a time. */
-export type Stage = { ms: number; processes: number };
+export type MergeStage = { ms: number; processes: number };
 
-export type Reboot = {
+export type RebootScenario = {
   minions: number;
   /** The total number of workers on all Salt masters. Each requests one minion's pillar at a time. */
   workers: number;
   /** The time that Salt itself spends on a minion between two of a worker's requests. */
   saltMs: number;
-  stages: readonly Stage[];
+  stages: readonly MergeStage[];
   /** The cores that all processes share, and the CPU time that one merge needs on them. */
   machine: { cores: number; ms: number };
 };
 
 /** Follows every minion's request through the queues. Requests never time out. */
-export function simulateReboot({ minions, workers, saltMs, stages, machine }: Reboot) {
+export function simulateReboot({ minions, workers, saltMs, stages, machine }: RebootScenario) {
   const nextRequestAt = new Float64Array(workers);
   const queues = stages.map(({ ms, processes }) => ({ ms, freeAt: new Float64Array(processes) }));
   let [coresFreeAt, now, longestWaitMs] = [0, 0, 0];

@@ -1,8 +1,8 @@
-import { table } from '../../../scripts/reference/markdown.ts';
-import type { Row } from '../figure.ts';
-import type { Results } from '../table.ts';
+import { renderTable } from '../../../scripts/reference/markdown.ts';
+import type { BenchRow } from '../figure.ts';
+import type { BenchResults } from '../table.ts';
 import { STORM } from './costs.ts';
-import { type Reboot, simulateReboot } from './reboot.ts';
+import { type RebootScenario, simulateReboot } from './reboot.ts';
 
 // These assumptions are stated in docs/operate/capacity.md.
 const SIZES = [10_000, 100_000, 1_000_000];
@@ -14,20 +14,20 @@ const MAX_WAIT_MS = 1000;
 
 const STAGE_NAMES = ['Redis', 'pillar-merger', 'crypto-kms', 'NATS'];
 
-type FindRow = (pattern: RegExp) => Row;
+type FindRow = (pattern: RegExp) => BenchRow;
 
 const formatNumber = (value: number) => value.toLocaleString('en', { maximumSignificantDigits: 2 });
 const formatSize = (mib: number) =>
   mib < 1000 ? `${formatNumber(mib)} MiB` : `${formatNumber(mib / 1024)} GiB`;
-const getCpuMs = (costs: Row, name: string) => (costs.parts?.[name] ?? Number.NaN) / 1000;
-const buildStages = (costs: Row, counts: Record<string, number>): Reboot['stages'] =>
+const getCpuMs = (costs: BenchRow, name: string) => (costs.parts?.[name] ?? Number.NaN) / 1000;
+const buildStages = (costs: BenchRow, counts: Record<string, number>): RebootScenario['stages'] =>
   STAGE_NAMES.map((name) => ({ ms: getCpuMs(costs, name), processes: counts[name] ?? 1 }));
 
 /**
  * Renders the tables in docs/operate/capacity.md.
  * @throws Error if `storm` or `capacity` was not measured
  */
-export function renderCapacity({ machine, figures }: Results): string {
+export function renderCapacity({ machine, figures }: BenchResults): string {
   const find: FindRow = (pattern) => {
     const row = [...(figures.storm ?? []), ...(figures.capacity ?? [])].findLast((candidate) =>
       pattern.test(candidate.what),
@@ -37,12 +37,12 @@ export function renderCapacity({ machine, figures }: Results): string {
   };
   const plans = SIZES.map((minions) => planCapacity(minions, find));
   return [
-    table(
+    renderTable(
       ['minions', ...SIZES.map(formatNumber)],
       Object.keys(plans[0] ?? {}).map((name) => [name, ...plans.map((plan) => plan[name] ?? '')]),
     ),
     `The simulation compared with real storms of ${formatNumber(STORM.minions)} minions, on ${machine.cpu}, at commit ${machine.commit}:`,
-    table(
+    renderTable(
       ['storm', 'real time divided by simulated time'],
       compareWithStorms(find, Number.parseInt(machine.cpu ?? '', 10)),
     ),
@@ -58,7 +58,7 @@ function planCapacity(minions: number, find: FindRow): Record<string, string> {
   );
   const ms = costs.ours.median / 1000 - getCpuMs(costs, 'client');
   const machine = { ms, cores: Math.max(2, countNeeded(ms)) };
-  const reboot = (stages: Reboot['stages']) =>
+  const reboot = (stages: RebootScenario['stages']) =>
     simulateReboot({ minions, workers, saltMs: SALT_MS, stages, machine });
   const { seconds, longestWaitMs } = reboot(buildStages(costs, counts));
   const mib = Object.entries(memory.parts ?? {}).reduce(

@@ -2,17 +2,17 @@ import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import process from 'node:process';
 import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
-import { writeEstate } from '../../support/stack.ts';
+import { createEstateWriter } from '../../support/stack.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
-import { inTurns, type Spread } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
+import { interleaveCalls, type Spread } from '../measure.ts';
 import {
-  askForPillar,
   BENCH_MINION,
   type BenchStack,
   type BenchStore,
   fillBenchEstate,
   NO_RATE_LIMIT,
+  requestPillar,
   STORE_NAMES,
   startBenchStack,
 } from '../parts/bench-stack.ts';
@@ -22,32 +22,38 @@ const YOUNG_VERSIONS = OLD_VERSIONS / 10;
 const GOAL = { atMost: 1.5 };
 
 /** Compares two installations that differ only in the length of their history. */
-export const age: Figure = {
+export const ageFigure: BenchFigure = {
   name: 'age',
   about: 'startup, a merge, a write, health and recent changes with ten times the history, on both stores',
   async measure(options) {
     // Loading the sources would hide what the store adds to a start.
     process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const store of ['sqlite', 'mongo'] as const)
-      rows.push(...(await rowsOrNone(store, options, () => compareAges(store, options))));
+      rows.push(...(await tryMeasure(store, options, () => compareAges(store, options))));
     return rows;
   },
 };
 
-async function compareAges(store: BenchStore, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
+async function compareAges(store: BenchStore, { repeats, trialMs }: BenchOptions): Promise<BenchRow[]> {
   await using oldBench = await startBenchStack(store, 1, NO_RATE_LIMIT);
   const old = await prepareOperations(oldBench, OLD_VERSIONS);
   await using youngBench = await startBenchStack(store, 1, NO_RATE_LIMIT);
   const young = await prepareOperations(youngBench, YOUNG_VERSIONS);
   const floorIs = `${YOUNG_VERSIONS.toLocaleString('en')} versions`;
-  const rows: Row[] = [];
+  const rows: BenchRow[] = [];
   for (const name of Object.keys(old) as (keyof typeof old)[]) {
     // Trials are short, so that their writes add little history.
-    const { ours, floor } = await inTurns(repeats, trialMs / 4, { ours: old[name], floor: young[name] });
+    const { ours, floor } = await interleaveCalls(repeats, trialMs / 4, {
+      ours: old[name],
+      floor: young[name],
+    });
     const what = `${STORE_NAMES[store]}, ${OLD_VERSIONS.toLocaleString('en')} versions: ${name}`;
     rows.push(
-      against({ what, unit: 'ms', better: 'lower', ours: toMs(ours), floor: toMs(floor), floorIs }, GOAL),
+      withRatioGoal(
+        { what, unit: 'ms', better: 'lower', ours: toMs(ours), floor: toMs(floor), floorIs },
+        GOAL,
+      ),
     );
   }
   return rows;
@@ -64,11 +70,11 @@ async function prepareOperations(bench: BenchStack, versions: number) {
   const get = (url: string) => () => api.call('GET', url);
   const role = { tgt_type: 'collection', collection_id: 'role' };
   return {
-    'a merge': () => askForPillar(bridge),
+    'a merge': () => requestPillar(bridge),
     '`health`': get('/health'),
     'a page of recent changes': get(`/masters/m1/minions/${BENCH_MINION}/changes?limit=50`),
     '`explain --at`': get(`/explain?master=m1&minion_id=${BENCH_MINION}&at=${clock - 2n}`),
-    'a write of a secret': () => writeEstate(api).pillar(role, randomUUID(), 'x', true),
+    'a write of a secret': () => createEstateWriter(api).pillar(role, randomUUID(), 'x', true),
     'startup of pillar-api and a merger': () => Promise.all([stack.api, ...stack.mergers].map(restart)),
   };
 }

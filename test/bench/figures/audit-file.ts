@@ -4,10 +4,10 @@ import path from 'node:path';
 import { AUDIT_STREAM } from '@colonnade/contracts';
 import { AckPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { eventOf, prepareSink, publish } from '../../../services/audit-sink/test/support.ts';
+import { buildAuditEvent, prepareSink, publish } from '../../../services/audit-sink/test/support.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { against, type Figure } from '../figure.ts';
-import { interleave } from '../measure.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { interleaveTrials } from '../measure.ts';
 
 /** Large enough that the time the last batch spends waiting to fill up is negligible. */
 const EVENTS = 40_000;
@@ -18,7 +18,7 @@ const REASON =
   'each record is parsed, checked against earlier IDs, hashed and written to a journal, which needs a second sync. The baseline does none of this';
 
 /** Compares audit-sink with a minimal consumer at moving records from the stream into a synced file. */
-export const auditFile: Figure = {
+export const auditFileFigure: BenchFigure = {
   name: 'audit-file',
   about: 'audit records per second from stream to file, compared with a bare consumer that appends and syncs',
   async measure({ repeats }) {
@@ -26,7 +26,9 @@ export const auditFile: Figure = {
     const connection = await sink.bus.witness();
     const padding = 'x'.repeat(EVENT_BYTES - 400);
     const ours = async () => {
-      await repeatConcurrently(() => publish(sink.publisher, eventOf(randomUUID(), { userAgent: padding })));
+      await repeatConcurrently(() =>
+        publish(sink.publisher, buildAuditEvent(randomUUID(), { userAgent: padding })),
+      );
       const before = await readFileSize(sink.logPath);
       await using _running = await sink.start();
       // Exclude the time that audit-sink takes to start.
@@ -39,11 +41,11 @@ export const auditFile: Figure = {
     const floor = await prepareBaseline(
       connection,
       path.join(sink.dir, 'floor.log'),
-      JSON.stringify(eventOf('x', { userAgent: padding })),
+      JSON.stringify(buildAuditEvent('x', { userAgent: padding })),
     );
-    const results = await interleave(repeats, { ours, floor });
+    const results = await interleaveTrials(repeats, { ours, floor });
     return [
-      against(
+      withRatioGoal(
         {
           what: 'audit, stream to file, 2 KB',
           unit: 'records/s',

@@ -2,15 +2,15 @@ import { randomUUID } from 'node:crypto';
 import { auditSubject, startCall } from '@colonnade/contracts';
 import { startApp } from '../../../packages/audit/test/support.ts';
 import { startRealBus } from '../../support/real-bus.ts';
-import type { Figure } from '../figure.ts';
-import { drive, interleave } from '../measure.ts';
+import type { BenchFigure } from '../figure.ts';
+import { interleaveTrials, runLoad } from '../measure.ts';
 
 /** `RequestReceived` and `ResponseComplete`. */
 const STAGES = 2;
 const RECORD_BYTES = 700;
 
 /** Measures the latency that the audit middleware adds when a request waits for its records. */
-export const auditHttp: Figure = {
+export const auditHttpFigure: BenchFigure = {
   name: 'audit-http',
   about: 'how long a request waits for its audit records in blocking-strict, compared with bare publishes',
   async measure({ repeats, trialMs }) {
@@ -36,10 +36,10 @@ export const auditHttp: Figure = {
         startCall(5000),
       );
     const load = { concurrency: 1, ms: trialMs };
-    const results = await interleave(repeats, {
-      strict: () => drive(load, createRequester(strict.url)),
-      batch: () => drive(load, createRequester(batch.url)),
-      bare: () => drive(load, publish),
+    const results = await interleaveTrials(repeats, {
+      strict: () => runLoad(load, createRequester(strict.url)),
+      batch: () => runLoad(load, createRequester(batch.url)),
+      bare: () => runLoad(load, publish),
     });
     const computeOverhead = (key: 'min' | 'median' | 'max') =>
       results.strict.p50Ms[key] - results.batch.p50Ms.median;

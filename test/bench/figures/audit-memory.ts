@@ -2,13 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startService } from '@colonnade/embedded';
-import { eventOf, publish } from '../../../services/audit-sink/test/support.ts';
-import { freePort } from '../../support/free-port.ts';
+import { buildAuditEvent, publish } from '../../../services/audit-sink/test/support.ts';
+import { findFreePort } from '../../support/free-port.ts';
 import { startRealBus } from '../../support/real-bus.ts';
 import { tempDir } from '../../support/temp.ts';
-import type { Figure } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
-import { residentMiB } from '../parts/memory.ts';
+import type { BenchFigure } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
+import { readResidentMiB } from '../parts/memory.ts';
 
 const LARGE_BACKLOG = 1_000_000;
 const DEFAULT_BACKLOG = 100_000;
@@ -16,7 +16,7 @@ const WARM_UP_RECORDS = 5000;
 const CONCURRENCY = 256;
 
 /** Measures audit-sink's memory while its webhook is down and records pile up. */
-export const auditMemory: Figure = {
+export const auditMemoryFigure: BenchFigure = {
   name: 'audit-memory',
   about: "audit-sink's memory with the webhook down and 100,000 records waiting (--large: 1,000,000)",
   async measure({ large, report }) {
@@ -27,7 +27,7 @@ export const auditMemory: Figure = {
     });
     await using dir = await tempDir('memory');
     const webhook = path.join(dir.path, 'webhook.json');
-    await writeFile(webhook, buildKubeconfig(await freePort()), { mode: 0o600 });
+    await writeFile(webhook, buildKubeconfig(await findFreePort()), { mode: 0o600 });
     await using sink = await startService({
       name: 'audit-sink',
       portVariable: 'OPS_PORT',
@@ -50,8 +50,8 @@ export const auditMemory: Figure = {
       await Promise.all(
         Array.from({ length: CONCURRENCY }, async () => {
           while (remaining-- > 0) {
-            await publish(publisher, eventOf(randomUUID()));
-            if (remaining % 1000 === 0) peak = Math.max(peak, await residentMiB(sink.pid));
+            await publish(publisher, buildAuditEvent(randomUUID()));
+            if (remaining % 1000 === 0) peak = Math.max(peak, await readResidentMiB(sink.pid));
           }
         }),
       );
@@ -67,8 +67,8 @@ export const auditMemory: Figure = {
         what: `audit-sink, webhook down, ${backlog.toLocaleString('en')} waiting`,
         unit: 'MiB',
         better: 'lower',
-        ours: spreadOf([fullPeak]),
-        floor: spreadOf([halfPeak]),
+        ours: computeSpread([fullPeak]),
+        floor: computeSpread([halfPeak]),
         floorIs: 'with half as many waiting',
         goal: { text: 'flat: ≤ 1.2 ×', met: fullPeak <= 1.2 * halfPeak },
       },

@@ -1,12 +1,12 @@
 import { compilePolicy, loadPolicy } from '@colonnade/audit';
-import type { Figure } from '../figure.ts';
-import { loop, spreadOf } from '../measure.ts';
+import type { BenchFigure } from '../figure.ts';
+import { computeSpread, measureSyncRate } from '../measure.ts';
 
 const RULES = 100;
 const GOAL = 200_000;
 
 /** Evaluates a policy of 100 rules in which only the last rule matches the request. */
-export const auditPolicy: Figure = {
+export const auditPolicyFigure: BenchFigure = {
   name: 'audit-policy',
   about: 'evaluations per second of an audit policy with 100 rules, on one core',
   async measure({ repeats, trialMs }) {
@@ -37,8 +37,10 @@ export const auditPolicy: Figure = {
     const runBatch = () => {
       for (let i = 0; i < 1000; i++) evaluate(request);
     };
-    loop(trialMs / 4, runBatch);
-    const ours = spreadOf(Array.from({ length: repeats }, () => loop(trialMs, runBatch, 1000)));
+    measureSyncRate(trialMs / 4, runBatch);
+    const ours = computeSpread(
+      Array.from({ length: repeats }, () => measureSyncRate(trialMs, runBatch, 1000)),
+    );
     const goal = { text: `≥ ${GOAL.toLocaleString('en')}/s`, met: ours.median >= GOAL };
     return [{ what: 'audit policy of 100 rules', unit: 'evaluations/s', better: 'higher', ours, goal }];
   },

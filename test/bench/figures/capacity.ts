@@ -2,11 +2,11 @@ import { readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { RunningServer } from '@colonnade/embedded/servers';
 import { waitFor } from '../../support/wait-for.ts';
-import type { BenchOptions, Figure, Row } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
-import { askForPillar, type BenchStack, type BenchStore, startBenchStack } from '../parts/bench-stack.ts';
-import { filledMinion, fillPillars, openFilled, PILLARS_PER_MINION } from '../parts/fill.ts';
-import { residentMiB } from '../parts/memory.ts';
+import type { BenchFigure, BenchOptions, BenchRow } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
+import { type BenchStack, type BenchStore, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
+import { fillPillars, getFillerMinionId, openBenchStore, PILLARS_PER_MINION } from '../parts/fill.ts';
+import { readResidentMiB } from '../parts/memory.ts';
 
 const LARGE_PILLARS = 1_000_000;
 const DEFAULT_PILLARS = 100_000;
@@ -14,17 +14,17 @@ const MERGE_CONCURRENCY = 16;
 const KIB = 1024;
 
 /** Measures the disk space and memory that an estate needs, and how long the services take to start with it. */
-export const capacity: Figure = {
+export const capacityFigure: BenchFigure = {
   name: 'capacity',
   about: 'disk, memory and start time with 10⁵ pillars (--large: 10⁶), on SQLite and MongoDB',
   async measure(options) {
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const store of ['sqlite', 'mongo'] as const) rows.push(...(await measureStore(store, options)));
     return rows;
   },
 };
 
-async function measureStore(kind: BenchStore, { large, report }: BenchOptions): Promise<Row[]> {
+async function measureStore(kind: BenchStore, { large, report }: BenchOptions): Promise<BenchRow[]> {
   await using bench = await startBenchStack(kind);
   const pillars = large ? LARGE_PILLARS : DEFAULT_PILLARS;
   const count = pillars.toLocaleString('en');
@@ -33,23 +33,23 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
   const merger = mergers[0] as (typeof mergers)[number];
   const before = {
     disk: await readDirSize(bench.storeDir),
-    api: await residentMiB(api.pid),
-    merger: await residentMiB(merger.pid),
+    api: await readResidentMiB(api.pid),
+    merger: await readResidentMiB(merger.pid),
   };
   {
-    await using store = await openFilled(bench.place);
+    await using store = await openBenchStore(bench.place);
     await fillPillars(store, 'm1', 0, pillars, (text) => report(`${kind}: ${text}`));
   }
   const disk = (await readDirSize(bench.storeDir)) - before.disk;
   report(`${kind}: merging every minion's pillar`);
   await mergeAll(bench, credentials, pillars / PILLARS_PER_MINION);
-  const mergerMiB = await residentMiB(merger.pid);
+  const mergerMiB = await readResidentMiB(merger.pid);
   const scale = pillars / DEFAULT_PILLARS;
-  const buildRow = (name: string, unit: string, value: number, note?: string): Row => ({
+  const buildRow = (name: string, unit: string, value: number, note?: string): BenchRow => ({
     what: `${kind}, ${count} pillars: ${name}`,
     unit,
     better: 'lower',
-    ours: spreadOf([value]),
+    ours: computeSpread([value]),
     ...(note === undefined ? {} : { note }),
   });
   return [
@@ -62,7 +62,7 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
     buildRow(
       'pillar-api, memory for each 100,000',
       'MiB',
-      ((await residentMiB(api.pid)) - before.api) / scale,
+      ((await readResidentMiB(api.pid)) - before.api) / scale,
       'pillar-api does not cache the store, so this figure is only heap noise',
     ),
     buildRow(
@@ -84,7 +84,7 @@ async function mergeAll(
   const bridge = bench.connect(credentials, true);
   let next = 0;
   const runWorker = async () => {
-    while (next < minions) await askForPillar(bridge, filledMinion(next++));
+    while (next < minions) await requestPillar(bridge, getFillerMinionId(next++));
   };
   await Promise.all(Array.from({ length: MERGE_CONCURRENCY }, runWorker));
 }

@@ -1,14 +1,14 @@
-import { type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
 import {
-  overHttp,
-  overNats,
-  registerRing,
-  type Send,
+  createHttpSender,
+  createNatsSender,
+  registerServiceRing,
+  type SendEvent,
   startBareQueues,
   startEventStack,
 } from '../parts/event-services.ts';
-import { pace } from '../parts/pace.ts';
+import { runPacedLoad } from '../parts/pace.ts';
 
 const SERVICES = 100;
 const PER_SECOND = 200;
@@ -16,23 +16,23 @@ const GOAL_MS = 250;
 const LARGE_MS = 600_000;
 const WARM_UP = { perSecond: PER_SECOND / 2, ms: 10_000 };
 
-type Result = Awaited<ReturnType<typeof pace>>;
+type Result = Awaited<ReturnType<typeof runPacedLoad>>;
 
 /** Measures a steady load under the default settings, from each publish until its subscriber has the event. */
-export const company: Figure = {
+export const companyFigure: BenchFigure = {
   name: 'company',
   about: '100 services that exchange 200 events a second over NATS and HTTP, compared with bare JetStream',
   async measure(options) {
     const baseline = await runSteadyLoad({ ...options, large: false }, async (owner) =>
-      overNats(owner, await startBareQueues(owner, SERVICES)),
+      createNatsSender(owner, await startBareQueues(owner, SERVICES)),
     );
     if (baseline.failures.length > 0) throw baseline.failures[0];
-    const rows: Row[] = [];
-    for (const [name, connect] of Object.entries({ NATS: overNats, HTTP: overHttp })) {
+    const rows: BenchRow[] = [];
+    for (const [name, connect] of Object.entries({ NATS: createNatsSender, HTTP: createHttpSender })) {
       const start = async (owner: AsyncDisposableStack) =>
-        connect(owner, await registerRing(owner.use(await startEventStack()).stack, SERVICES));
+        connect(owner, await registerServiceRing(owner.use(await startEventStack()).stack, SERVICES));
       rows.push(
-        ...(await rowsOrNone(name, options, async () =>
+        ...(await tryMeasure(name, options, async () =>
           buildRows(name, await runSteadyLoad(options, start), baseline),
         )),
       );
@@ -43,12 +43,15 @@ export const company: Figure = {
 
 async function runSteadyLoad(
   { large, repeats, trialMs, report }: BenchOptions,
-  start: (owner: AsyncDisposableStack) => Promise<Send>,
+  start: (owner: AsyncDisposableStack) => Promise<SendEvent>,
 ): Promise<Result> {
   await using resources = new AsyncDisposableStack();
   const send = await start(resources);
-  await pace(WARM_UP, send);
-  const result = await pace({ perSecond: PER_SECOND, ms: large ? LARGE_MS : 3 * repeats * trialMs }, send);
+  await runPacedLoad(WARM_UP, send);
+  const result = await runPacedLoad(
+    { perSecond: PER_SECOND, ms: large ? LARGE_MS : 3 * repeats * trialMs },
+    send,
+  );
   report(`99% within ${result.p99Ms.toFixed(0)} ms; ${describeLoad(result)}`);
   return result;
 }
@@ -58,13 +61,13 @@ function describeLoad({ perSecond, failures }: Result): string {
   return `${perSecond.toFixed(0)} arrived a second, and ${failures.length} were refused or lost${example}`;
 }
 
-function buildRows(name: string, ours: Result, baseline: Result): Row[] {
-  const buildRow = (label: string, percentile: 'p50Ms' | 'p99Ms'): Row => ({
+function buildRows(name: string, ours: Result, baseline: Result): BenchRow[] {
+  const buildRow = (label: string, percentile: 'p50Ms' | 'p99Ms'): BenchRow => ({
     what: `${SERVICES} services over ${name}, ${label}`,
     unit: 'ms',
     better: 'lower',
-    ours: spreadOf([ours[percentile]]),
-    floor: spreadOf([baseline[percentile]]),
+    ours: computeSpread([ours[percentile]]),
+    floor: computeSpread([baseline[percentile]]),
     floorIs: 'bare JetStream work queues with the same load and sync setting',
     note: describeLoad(ours),
   });

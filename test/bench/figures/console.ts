@@ -1,8 +1,8 @@
-import { launchBrowser, openTab, settle, type Tab } from '../../console/browser.ts';
-import { BIG, fillFleet, fillStory, MASTER, writeHook } from '../../console/estate.ts';
-import { stackForTests, type TestStack, writeEstate } from '../../support/stack.ts';
-import type { Figure, Row } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
+import { type ConsoleTab, launchBrowser, openTab, waitUntilLoaded } from '../../console/browser.ts';
+import { BIG_MINION_SCREEN, fillFleet, fillShopEstate, MASTER, writeHook } from '../../console/estate.ts';
+import { createEstateWriter, startTestStack, type TestStack } from '../../support/stack.ts';
+import type { BenchFigure, BenchRow } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
 
 /** With `isEveryRound`, the goal applies to the worst round rather than the median. */
 type Trial = { what: string; goalMs: number; isEveryRound?: true; run: (round: number) => Promise<number> };
@@ -26,24 +26,24 @@ const LONGEST_FRAME_SCRIPT = `(async () => {
 })()`;
 
 /** Measures the console's response times as a user experiences them. */
-export const webConsole: Figure = {
+export const consoleFigure: BenchFigure = {
   name: 'console',
   about: 'the console in Chromium, with 50,000 minions and a minion with 3,000 keys',
   async measure({ repeats, report }) {
-    await using world = await stackForTests({ exchangePort: 0, syncAlways: true });
-    await fillStory(world);
+    await using world = await startTestStack({ exchangePort: 0, syncAlways: true });
+    await fillShopEstate(world);
     await fillFleet(world);
     await using browser = await launchBrowser();
     const tab = await openTab(browser, world.stack.api.url);
     await tab.signIn(world.stack.secrets.adminToken, 'minions');
     await tab.sees(/50,0\d\d/u);
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const { what, goalMs, isEveryRound, run } of [
       ...createReadTrials(tab),
       ...createLiveTrials(tab, world),
     ]) {
       report(what);
-      const ours = spreadOf(await Array.fromAsync({ length: repeats }, (_, round) => run(round)));
+      const ours = computeSpread(await Array.fromAsync({ length: repeats }, (_, round) => run(round)));
       rows.push({
         what: `console, ${what}`,
         unit: 'ms',
@@ -59,7 +59,7 @@ export const webConsole: Figure = {
   },
 };
 
-function createReadTrials(tab: Tab): Trial[] {
+function createReadTrials(tab: ConsoleTab): Trial[] {
   const filter = (screen: string) => async (round: number) => {
     await tab.go(screen);
     await tab.sees(/50,0\d\d/u);
@@ -71,9 +71,9 @@ function createReadTrials(tab: Tab): Trial[] {
   const open = async () => {
     await tab.go('nowhere');
     const ms = await measureUntilVisible(tab, 'backup_window', () =>
-      tab.page.evaluate(`location.hash = '#/${BIG}'`),
+      tab.page.evaluate(`location.hash = '#/${BIG_MINION_SCREEN}'`),
     );
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
     return ms;
   };
   return [
@@ -89,11 +89,11 @@ function createReadTrials(tab: Tab): Trial[] {
   ];
 }
 
-function createLiveTrials(tab: Tab, world: TestStack): Trial[] {
-  const write = writeEstate(world.api);
+function createLiveTrials(tab: ConsoleTab, world: TestStack): Trial[] {
+  const write = createEstateWriter(world.api);
   const change = async (round: number) => {
     await tab.go('activity');
-    await settle(tab.page);
+    await waitUntilLoaded(tab.page);
     return await measureUntilVisible(tab, 'Show 1 new', () =>
       write.pillar({ tgt_type: 'collection', collection_id: 'shops' }, `key_${round}`, 1n),
     );
@@ -113,7 +113,7 @@ function createLiveTrials(tab: Tab, world: TestStack): Trial[] {
 
 /** Returns the milliseconds from `act` until the first frame that shows `text`. Gives up after a minute. */
 async function measureUntilVisible(
-  { page }: Tab,
+  { page }: ConsoleTab,
   text: string,
   act: () => Promise<unknown>,
 ): Promise<number> {

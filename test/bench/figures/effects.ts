@@ -1,15 +1,15 @@
 import { LIMITS } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
-import type { Figure, Row } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
+import type { BenchFigure, BenchRow } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
 import { startBenchStack } from '../parts/bench-stack.ts';
-import { filledMinion, openFilled } from '../parts/fill.ts';
+import { getFillerMinionId, openBenchStore } from '../parts/fill.ts';
 
 const MINIONS = 100_000;
 const GOAL_MS = 3000;
 
 /** Times the reference check in a large estate, for one write that is rejected and one that passes for every minion. */
-export const effects: Figure = {
+export const effectsFigure: BenchFigure = {
   name: 'effects',
   about: 'writes of a pillar that 100,000 minions refer to',
   async measure({ repeats }) {
@@ -35,11 +35,11 @@ export const effects: Figure = {
         if (status !== expectedStatus) throw new Error(`${method} returned status ${status}`);
         if (round > 0) times.push(performance.now() - startMs);
       }
-      return spreadOf(times);
+      return computeSpread(times);
     };
     const refusedMs = await timeRequest('DELETE', undefined, 409);
     const passedMs = await timeRequest('PUT', { value: { host: 'other.example' } }, 200);
-    const row = { unit: 'ms', better: 'lower' } satisfies Partial<Row>;
+    const row = { unit: 'ms', better: 'lower' } satisfies Partial<BenchRow>;
     const goal = { text: `≤ ${GOAL_MS} ms`, met: refusedMs.median <= GOAL_MS };
     return [
       { ...row, what: 'refusing to delete a pillar that 100,000 minions refer to', ours: refusedMs, goal },
@@ -49,10 +49,15 @@ export const effects: Figure = {
 };
 
 async function fillMinions(storeLocation: string): Promise<void> {
-  await using store = await openFilled(storeLocation);
+  await using store = await openBenchStore(storeLocation);
   for (let offset = 0; offset < MINIONS; offset += LIMITS.pageRows) {
     const mutations = Array.from({ length: LIMITS.pageRows }, (_, i) => {
-      const record = { master: 'm', id: filledMinion(offset + i), collections: [], registeredBy: 'bench' };
+      const record = {
+        master: 'm',
+        id: getFillerMinionId(offset + i),
+        collections: [],
+        registeredBy: 'bench',
+      };
       return { kind: 'minion.put', expect: 'absent', record } as const;
     });
     await store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });

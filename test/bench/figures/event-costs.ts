@@ -1,17 +1,22 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { writeEstate } from '../../support/stack.ts';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { drive, interleave } from '../measure.ts';
-import { NO_RATE_LIMIT, overNats, registerRing, startEventStack } from '../parts/event-services.ts';
-import { pace } from '../parts/pace.ts';
-import { processorUs } from '../parts/processor.ts';
-import { startSiblings } from '../parts/siblings.ts';
+import { createEstateWriter } from '../../support/stack.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { interleaveTrials, runLoad } from '../measure.ts';
+import {
+  createNatsSender,
+  NO_EVENT_RATE_LIMIT,
+  registerServiceRing,
+  startEventStack,
+} from '../parts/event-services.ts';
+import { runPacedLoad } from '../parts/pace.ts';
+import { readProcessCpuUs } from '../parts/processor.ts';
+import { startExtraInstances } from '../parts/siblings.ts';
 
 const SUBSCRIBERS = 100;
 /** At this rate, events are not batched, so each pays its full cost. */
 const PER_SECOND = 20;
 
-export const eventCosts: Figure = {
+export const eventCostsFigure: BenchFigure = {
   name: 'event-costs',
   about: 'the CPU time that idle subscribers cost, and how much a flood of events slows pillar writes',
   async measure(options) {
@@ -19,15 +24,15 @@ export const eventCosts: Figure = {
   },
 };
 
-async function measureSubscribers({ repeats, trialMs }: BenchOptions): Promise<Row[]> {
+async function measureSubscribers({ repeats, trialMs }: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
-  const { ours, floor } = await interleave(repeats, {
+  const { ours, floor } = await interleaveTrials(repeats, {
     ours: await prepareCosts(resources, SUBSCRIBERS, trialMs),
     floor: await prepareCosts(resources, 1, trialMs),
   });
   const common = { unit: 'CPU ms', better: 'lower', floorIs: 'one subscriber' } as const;
   const buildRow = (what: string, cost: keyof typeof ours) =>
-    against({ ...common, what, ours: ours[cost], floor: floor[cost] }, { atMost: 2 });
+    withRatioGoal({ ...common, what, ours: ours[cost], floor: floor[cost] }, { atMost: 2 });
   return [
     buildRow(`an idle second, ${SUBSCRIBERS} subscribers`, 'idleMs'),
     buildRow(`an event that 1 of ${SUBSCRIBERS} subscribers wants`, 'eventMs'),
@@ -41,17 +46,17 @@ async function prepareCosts(
   ms: number,
 ): Promise<() => Promise<{ idleMs: number; eventMs: number }>> {
   const { stack } = resources.use(await startEventStack());
-  const send = await overNats(resources, await registerRing(stack, subscribers));
+  const send = await createNatsSender(resources, await registerServiceRing(stack, subscribers));
   const { nats, exchange, redis, kms, sink, hooks, api, mergers } = stack;
   const pids = [nats, exchange, redis, kms, sink, hooks, api, ...mergers].flatMap((part) => part?.pid ?? []);
-  const readCpuUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+  const readCpuUs = () => pids.reduce((sum, pid) => sum + readProcessCpuUs(pid), 0);
   const measureCpuMsPerSecond = async (work: () => Promise<unknown>) => {
     const before = readCpuUs();
     await work();
     return (readCpuUs() - before) / ms;
   };
   const publish = async () => {
-    const { failures } = await pace({ perSecond: PER_SECOND, ms }, () => send(0));
+    const { failures } = await runPacedLoad({ perSecond: PER_SECOND, ms }, () => send(0));
     if (failures.length > 0) throw failures[0];
   };
   return async () => {
@@ -61,21 +66,21 @@ async function prepareCosts(
 }
 
 /** @throws if a write is refused */
-async function measureFlood({ repeats, trialMs: ms }: BenchOptions): Promise<Row> {
+async function measureFlood({ repeats, trialMs: ms }: BenchOptions): Promise<BenchRow> {
   await using resources = new AsyncDisposableStack();
-  const { stack, api } = resources.use(await startEventStack({ ...NO_RATE_LIMIT, API_ROLE: 'api' }));
-  await startSiblings(resources, stack.api, 1, { API_ROLE: 'events' });
-  const send = await overNats(resources, await registerRing(stack, 4));
+  const { stack, api } = resources.use(await startEventStack({ ...NO_EVENT_RATE_LIMIT, API_ROLE: 'api' }));
+  await startExtraInstances(resources, stack.api, 1, { API_ROLE: 'events' });
+  const send = await createNatsSender(resources, await registerServiceRing(stack, 4));
   let writeCount = 0;
   const write = () =>
-    drive({ concurrency: 1, ms }, () =>
-      writeEstate(api).pillar({ tgt_type: 'root' }, `p${writeCount++}`, 'a value'),
+    runLoad({ concurrency: 1, ms }, () =>
+      createEstateWriter(api).pillar({ tgt_type: 'root' }, `p${writeCount++}`, 'a value'),
     );
-  const { ours, floor } = await interleave(repeats, {
-    ours: async () => (await Promise.all([write(), drive({ concurrency: 64, ms }, send)]))[0],
+  const { ours, floor } = await interleaveTrials(repeats, {
+    ours: async () => (await Promise.all([write(), runLoad({ concurrency: 64, ms }, send)]))[0],
     floor: write,
   });
-  return against(
+  return withRatioGoal(
     {
       what: 'a pillar write, while a separate process is flooded with events',
       unit: 'ms',

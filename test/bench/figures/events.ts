@@ -1,9 +1,9 @@
-import { against, type Figure } from '../figure.ts';
-import { drive, interleave } from '../measure.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { interleaveTrials, runLoad } from '../measure.ts';
 import {
-  NO_RATE_LIMIT,
-  overNats,
-  registerRing,
+  createNatsSender,
+  NO_EVENT_RATE_LIMIT,
+  registerServiceRing,
   startBareQueues,
   startEventStack,
 } from '../parts/event-services.ts';
@@ -11,19 +11,19 @@ import {
 const CONCURRENCY = 128;
 
 /** Measures the overhead of validating, storing and copying an event, compared with JetStream alone. */
-export const events: Figure = {
+export const eventsFigure: BenchFigure = {
   name: 'events',
   about:
     'events from one service to one subscriber over NATS, compared with a bare JetStream publisher and consumer',
   async measure({ repeats, trialMs }) {
     await using resources = new AsyncDisposableStack();
-    const { stack } = resources.use(await startEventStack(NO_RATE_LIMIT));
-    const send = await overNats(resources, await registerRing(stack, 1));
-    const sendBare = await overNats(resources, await startBareQueues(resources, 1));
+    const { stack } = resources.use(await startEventStack(NO_EVENT_RATE_LIMIT));
+    const send = await createNatsSender(resources, await registerServiceRing(stack, 1));
+    const sendBare = await createNatsSender(resources, await startBareQueues(resources, 1));
     const load = { concurrency: CONCURRENCY, ms: trialMs };
-    const { ours, floor } = await interleave(repeats, {
-      ours: () => drive(load, send),
-      floor: () => drive(load, sendBare),
+    const { ours, floor } = await interleaveTrials(repeats, {
+      ours: () => runLoad(load, send),
+      floor: () => runLoad(load, sendBare),
     });
     const row = {
       what: 'events, one service to one subscriber',
@@ -34,7 +34,10 @@ export const events: Figure = {
     const floorIs = 'a bare JetStream work queue with the same sync setting';
     const reason = 'pillar-api checks each event, two servers store it, and hook-runner reads it too';
     return [
-      against({ ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs, reason }, { atLeast: 0.6 }),
+      withRatioGoal(
+        { ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs, reason },
+        { atLeast: 0.6 },
+      ),
     ];
   },
 };

@@ -5,13 +5,13 @@ import { minionTarget, rootTarget } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
 import type { EstateStore, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { writeEstate } from '../../support/stack.ts';
+import { createEstateWriter } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
 import { type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
-import { filledMinion, openFilled } from '../parts/fill.ts';
+import { getFillerMinionId, openBenchStore } from '../parts/fill.ts';
 
 const MASTER = 'm1';
 const MINIONS = 10_000;
@@ -26,18 +26,18 @@ const ROOT_REASON =
   'the mergers, NATS and pillar-api share the two cores, while the baseline has them to itself';
 
 /** Measures how long a change takes to reach the policies of the affected minions. */
-export const generations: Figure = {
+export const generationsFigure: BenchFigure = {
   name: 'generations',
   about: 'a change to one of 10,000 minions, and a root change that affects them all',
   async measure(options) {
     await using bench = await startBenchStack('sqlite', 2);
     const credentials = await bench.addMaster(MASTER);
     {
-      await using store = await openFilled(bench.place);
+      await using store = await openBenchStore(bench.place);
       await fillStore(store);
     }
     options.report(`${MINIONS} minions, with ${ROOT_PILLARS} shared pillars and one pillar each`);
-    const write = writeEstate(bench.api);
+    const write = createEstateWriter(bench.api);
     const { pid } = await write.pillar({ tgt_type: 'root' }, 'motd', 'round 0');
     await waitForGeneration(bench, '', MINIONS);
     const minionRows = await measureMinionChange(bench, bench.connect(credentials), options);
@@ -59,7 +59,7 @@ async function fillStore(store: EstateStore): Promise<void> {
   });
   await write(Array.from({ length: ROOT_PILLARS }, (_, i) => buildCreateMutation(rootTarget, `pillar_${i}`)));
   for (let offset = 0; offset < MINIONS; offset += BATCH) {
-    const ids = Array.from({ length: BATCH }, (_, i) => filledMinion(offset + i));
+    const ids = Array.from({ length: BATCH }, (_, i) => getFillerMinionId(offset + i));
     await write(
       ids.map((id) => {
         const record = { master: MASTER, id, collections: [], registeredBy: 'bench' };
@@ -91,9 +91,9 @@ async function measureMinionChange(
   bench: BenchStack,
   bridge: BridgeClient,
   options: BenchOptions,
-): Promise<Row[]> {
-  const minionId = filledMinion(17);
-  const write = writeEstate(bench.api);
+): Promise<BenchRow[]> {
+  const minionId = getFillerMinionId(17);
+  const write = createEstateWriter(bench.api);
   const target = { tgt_type: 'minion', master: MASTER, minion_id: minionId };
   const { pid } = await write.pillar(target, 'own', 'round 0');
   let last = await waitForGeneration(bench, '', 1);
@@ -107,7 +107,7 @@ async function measureMinionChange(
     await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
     merges.push(performance.now() - startMs);
   }
-  const [row, merge, hook] = [spreadOf(ours), spreadOf(merges), spreadOf(hooks)];
+  const [row, merge, hook] = [computeSpread(ours), computeSpread(merges), computeSpread(hooks)];
   return [
     {
       what: "generation, one minion's change among 10,000",
@@ -135,12 +135,12 @@ async function measureRootChange(
   bench: BenchStack,
   pid: string,
   { repeats, report }: BenchOptions,
-): Promise<Row[]> {
+): Promise<BenchRow[]> {
   // Remove the hooks so that only Colonnade's own time is measured.
   for (const event of ['policy-generation-finished', 'policy-generation-failed']) {
     await rm(path.join(bench.stack.hooksDir, event, '50-salt-refresh-pillar'), { force: true });
   }
-  const write = writeEstate(bench.api);
+  const write = createEstateWriter(bench.api);
   const text = await readPolicyText(bench);
   await using dir = await tempDir('bench-floor');
   const [ours, synced, bare]: [number[], number[], number[]] = [[], [], []];
@@ -160,13 +160,13 @@ async function measureRootChange(
     bare.push(baselineRates[1] as number);
     report(`round ${round}: ${getDurationMs(generation)} ms`);
   }
-  const common = { unit: 'minions/s', better: 'higher', ours: spreadOf(ours) } as const;
+  const common = { unit: 'minions/s', better: 'higher', ours: computeSpread(ours) } as const;
   return [
-    against(
+    withRatioGoal(
       {
         what: 'generation, a root change for 10,000',
         ...common,
-        floor: spreadOf(synced),
+        floor: computeSpread(synced),
         floorIs: 'a loop that writes, syncs and renames the same files, four at a time',
         reason: ROOT_REASON,
         note: 'two mergers and no hooks. hook-runner has one thread, and shares two cores with the mergers',
@@ -176,14 +176,14 @@ async function measureRootChange(
     {
       what: 'generation, beside unsynced files',
       ...common,
-      floor: spreadOf(bare),
+      floor: computeSpread(bare),
       floorIs: 'the same loop without syncing them',
     },
   ];
 }
 
 async function readPolicyText({ stack }: BenchStack): Promise<string> {
-  const file = path.join(stack.dir, 'hooks', 'share', MASTER, filledMinion(0), 'rules', 'pillar.json');
+  const file = path.join(stack.dir, 'hooks', 'share', MASTER, getFillerMinionId(0), 'rules', 'pillar.json');
   await using handle = await open(file);
   return await handle.readFile('utf8');
 }

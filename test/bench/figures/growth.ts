@@ -3,8 +3,8 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { waitFor } from '../../support/wait-for.ts';
-import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
-import { interleave } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
+import { interleaveTrials } from '../measure.ts';
 import {
   type BenchStack,
   type BenchStore,
@@ -12,9 +12,9 @@ import {
   STORE_NAMES,
   startBenchStack,
 } from '../parts/bench-stack.ts';
-import { fillGrowingEstate, shapeOf } from '../parts/growing-estate.ts';
-import { type Operation, prepareOperations } from '../parts/growth-operations.ts';
-import { childrenUs, processorUs } from '../parts/processor.ts';
+import { computeEstateShape, fillGrowingEstate } from '../parts/growing-estate.ts';
+import { type GrowthOperation, prepareOperations } from '../parts/growth-operations.ts';
+import { readChildrenCpuUs, readProcessCpuUs } from '../parts/processor.ts';
 
 const MINIONS = { small: 500, usual: 5000, large: 100_000 };
 /** How much more an operation may grow than its job needs. */
@@ -22,35 +22,38 @@ const MARGIN = 1.5;
 const IDLE = { duringMs: 2000, usedMs: 200, limitMs: 600_000 };
 
 /** Compares the CPU time of everyday operations in two estates that differ only in size. */
-export const growth: Figure = {
+export const growthFigure: BenchFigure = {
   name: 'growth',
   about: 'everyday operations with 500 and 5,000 minions, on both stores (--large: 100,000, on SQLite)',
   async measure(options) {
     // Starting the CLI from its sources would take longer than a search of the audit log.
     process.env.COLONNADE_TEST_BUNDLES = path.dirname((await ensureBundle()).program);
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const store of options.large ? (['sqlite'] as const) : (['sqlite', 'mongo'] as const))
-      rows.push(...(await rowsOrNone(store, options, () => compareSizes(store, options))));
+      rows.push(...(await tryMeasure(store, options, () => compareSizes(store, options))));
     return rows;
   },
 };
 
-async function compareSizes(store: BenchStore, options: BenchOptions): Promise<Row[]> {
+async function compareSizes(store: BenchStore, options: BenchOptions): Promise<BenchRow[]> {
   const { repeats, large: isLarge, report } = options;
   const minions = isLarge ? MINIONS.large : MINIONS.usual;
   await using smallBench = await startBenchStack(store, 1, NO_RATE_LIMIT);
   const small = await prepareTrials(smallBench, MINIONS.small, options);
   await using largeBench = await startBenchStack(store, 1, NO_RATE_LIMIT);
   const large = await prepareTrials(largeBench, minions, options);
-  const rows: Row[] = [];
+  const rows: BenchRow[] = [];
   for (const [i, { what, needs, trial: ours }] of large.entries()) {
     const measure = async () => {
-      const results = await interleave(repeats, { ours, floor: (small[i] as (typeof small)[number]).trial });
+      const results = await interleaveTrials(repeats, {
+        ours,
+        floor: (small[i] as (typeof small)[number]).trial,
+      });
       const [largeMs, smallMs] = [results.ours.ms, results.floor.ms];
       // A run takes minutes, so report each figure as soon as it is ready.
       report(`${what}: ${smallMs.median.toFixed(1)} ms, then ${largeMs.median.toFixed(1)} ms`);
       const title = `${STORE_NAMES[store]}, ${minions.toLocaleString('en')} minions: ${what}`;
-      const row = against(
+      const row = withRatioGoal(
         {
           what: title,
           unit: 'CPU ms',
@@ -65,7 +68,7 @@ async function compareSizes(store: BenchStore, options: BenchOptions): Promise<R
       );
       return [row];
     };
-    rows.push(...(await rowsOrNone(what, options, measure)));
+    rows.push(...(await tryMeasure(what, options, measure)));
   }
   return rows;
 }
@@ -75,13 +78,13 @@ async function prepareTrials(bench: BenchStack, minions: number, { trialMs, repo
   const { stack, storePids } = bench;
   // Generations run in the background, and have a figure of their own.
   await stack.hooks.kill('SIGTERM');
-  const shape = shapeOf(minions);
+  const shape = computeEstateShape(minions);
   await fillGrowingEstate(bench, shape);
   report(`filled an estate with ${minions} minions`);
   const pids = [stack.api.pid, stack.sink.pid, ...storePids];
-  const readCpuMs = () => pids.reduce((sum, pid) => sum + processorUs(pid), childrenUs()) / 1000;
+  const readCpuMs = () => pids.reduce((sum, pid) => sum + readProcessCpuUs(pid), readChildrenCpuUs()) / 1000;
   // A trial is limited by CPU time, so that a busy machine gives it as many samples as an idle one.
-  const repeat = async ({ prepare, run }: Operation) => {
+  const repeat = async ({ prepare, run }: GrowthOperation) => {
     let [ms, runs] = [0, 0];
     for (; ms < trialMs / 10; runs++) {
       await prepare?.();

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { writeEstate } from '../../support/stack.ts';
-import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
+import { createEstateWriter } from '../../support/stack.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
 import {
-  askForPillar,
   type BenchStack,
   type BenchStore,
   fillBenchEstate,
+  requestPillar,
   startBenchStack,
 } from '../parts/bench-stack.ts';
 import { createHeapProbe } from '../parts/heaps.ts';
@@ -18,18 +18,18 @@ const CONCURRENCY = 250;
 const SETTLE_MS = 5000;
 
 /** Looks for leaks, by comparing each service's live heap after some work and after ten times as much. */
-export const heap: Figure = {
+export const heapFigure: BenchFigure = {
   name: 'heap',
   about: "each service's heap after 10,000 and 100,000 merges with writes (--large: ten times as many)",
   async measure(options) {
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const store of ['sqlite', 'mongo'] as const)
-      rows.push(...(await rowsOrNone(store, options, () => measureStore(store, options))));
+      rows.push(...(await tryMeasure(store, options, () => measureStore(store, options))));
     return rows;
   },
 };
 
-async function measureStore(store: BenchStore, { large, report }: BenchOptions): Promise<Row[]> {
+async function measureStore(store: BenchStore, { large, report }: BenchOptions): Promise<BenchRow[]> {
   await using probe = await createHeapProbe();
   await using bench = await startBenchStack(store, 1, probe.env);
   const { api, mergers, kms, sink, hooks } = bench.stack;
@@ -48,9 +48,9 @@ async function measureStore(store: BenchStore, { large, report }: BenchOptions):
   return services.map(({ name }, index) => {
     const serviceSizes = sizes.map((sample) => Number(sample[index]));
     const what = `${name} on ${store}, heap after ${(10 * step).toLocaleString('en')} merges`;
-    const [ours, floor] = [spreadOf(serviceSizes.slice(-1)), spreadOf(serviceSizes.slice(0, 1))];
+    const [ours, floor] = [computeSpread(serviceSizes.slice(-1)), computeSpread(serviceSizes.slice(0, 1))];
     const floorIs = 'after a tenth of them';
-    return against({ what, unit: 'MiB', better: 'lower', ours, floor, floorIs }, { atMost: 1.1 });
+    return withRatioGoal({ what, unit: 'MiB', better: 'lower', ours, floor, floorIs }, { atMost: 1.1 });
   });
 }
 
@@ -58,7 +58,7 @@ async function measureStore(store: BenchStore, { large, report }: BenchOptions):
 async function prepareRounds(bench: BenchStack): Promise<(round: number) => Promise<unknown>> {
   const credentials = await bench.addMaster(MASTER);
   const bridges = Array.from({ length: CONCURRENCY }, () => bench.connectSealed(credentials));
-  const write = writeEstate(bench.api);
+  const write = createEstateWriter(bench.api);
   await fillBenchEstate(bench.api, MASTER);
   for (const id of MINIONS) await write.minion(MASTER, id, ['role']);
   const shared = await write.pillar({ tgt_type: 'collection', collection_id: 'role' }, 'rotated', '0', true);
@@ -73,7 +73,7 @@ async function prepareRounds(bench: BenchStack): Promise<(round: number) => Prom
   return (round) => {
     let remaining = MERGES_PER_ROUND;
     const workers = bridges.map(async (bridge) => {
-      while (remaining-- > 0) await askForPillar(bridge, pickMinion(remaining));
+      while (remaining-- > 0) await requestPillar(bridge, pickMinion(remaining));
     });
     return Promise.all([change(round), ...workers]);
   };

@@ -3,25 +3,25 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { openRunStore } from '../../../services/hook-runner/src/store/run-store.ts';
-import { hookFolder } from '../../../services/hook-runner/test/hooks-support.ts';
+import { createHookFolder } from '../../../services/hook-runner/test/hooks-support.ts';
 import { tempDir } from '../../support/temp.ts';
-import { against, type Figure } from '../figure.ts';
-import { interleave } from '../measure.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { interleaveTrials } from '../measure.ts';
 
 const HOOKS = 100;
 
 /** Measures the overhead of running hooks, beyond the cost of spawning their processes. */
-export const hooks: Figure = {
+export const hooksFigure: BenchFigure = {
   name: 'hooks',
   about: 'a folder of 100 trivial hooks, compared with bare spawns and with run-parts',
   async measure({ repeats }) {
-    await using folder = await hookFolder();
+    await using folder = await createHookFolder();
     await using dir = await tempDir('bench-hooks');
     const files: string[] = [];
     for (let i = 0; i < HOOKS; i++) files.push(await folder.add(String(i).padStart(3, '0'), 'exit 0'));
     using store = openRunStore(path.join(dir.path, 'hooks.sqlite'));
     let run = 0;
-    const results = await interleave(repeats, {
+    const results = await interleaveTrials(repeats, {
       ours: () => timePerHook(() => folder.run()),
       noted: () => {
         run += 1;
@@ -33,7 +33,7 @@ export const hooks: Figure = {
     });
     const common = { unit: 'ms/hook', better: 'lower' } as const;
     return [
-      against(
+      withRatioGoal(
         {
           what: 'hooks, 100 trivial ones',
           ...common,

@@ -2,12 +2,12 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import path from 'node:path';
 import {
   encode,
-  TASK_BEAT_SUBJECT,
+  TASK_HEARTBEAT_SUBJECT,
   taskStateSubject,
   WORKLOAD_AUDIENCE,
   WORKLOAD_TOKEN_TYP,
-  zTaskBeat,
   zTaskEntry,
+  zTaskHeartbeat,
 } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { createTaskView, createWorkloadVerifier } from '@colonnade/identity';
@@ -15,8 +15,8 @@ import { jwtVerify, SignJWT } from 'jose';
 import { startJob } from '../../../packages/service-kit/src/jobs/index.ts';
 import { tempDir } from '../../support/temp.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { against, type Figure } from '../figure.ts';
-import { inTurns } from '../measure.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { interleaveCalls } from '../measure.ts';
 
 const ISSUER = 'https://colonnade.example';
 const TASK = '0198f2d4-1c57';
@@ -26,7 +26,7 @@ const TASKS = 10_000;
 const TOKENS = 4000;
 
 /** The time to verify a token and its state, for new tokens and for a repeated one. */
-export const identity: Figure = {
+export const identityFigure: BenchFigure = {
   name: 'identity',
   about:
     'task identities verified per second (signature and state), compared with bare jose in the same process',
@@ -52,7 +52,7 @@ export const identity: Figure = {
       audience: WORKLOAD_AUDIENCE,
       typ: WORKLOAD_TOKEN_TYP,
     };
-    const rates = await inTurns(repeats, trialMs, {
+    const rates = await interleaveCalls(repeats, trialMs, {
       bare: () => jwtVerify(nextToken(), publicKey, rules),
       view: async () => view.requireLive((await verify(nextToken())).sub.slice('task:'.length)),
       store: async () => assertTaskActive(store, (await verify(nextToken())).sub),
@@ -64,7 +64,7 @@ export const identity: Figure = {
       ['verify, the state by a view of 10,000 tasks', rates.view] as const,
       ['verify, the state by the estate (SQLite)', rates.store] as const,
       ['the same, of a token that came before', rates.again] as const,
-    ].map(([what, ours]) => against({ ...row, floorIs, what, ours }, { atLeast: 0.7 }));
+    ].map(([what, ours]) => withRatioGoal({ ...row, floorIs, what, ours }, { atLeast: 0.7 }));
   },
 };
 
@@ -94,7 +94,11 @@ async function openTaskView() {
   let seq = TASKS;
   const read = async (afterSeq: number) => {
     seq += 1;
-    const heartbeat = { subject: TASK_BEAT_SUBJECT, seq, payload: encode(zTaskBeat, { v: 1, count: seq }) };
+    const heartbeat = {
+      subject: TASK_HEARTBEAT_SUBJECT,
+      seq,
+      payload: encode(zTaskHeartbeat, { v: 1, count: seq }),
+    };
     return [...entries.slice(afterSeq), heartbeat];
   };
   const taskView = createTaskView({ read });

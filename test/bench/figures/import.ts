@@ -1,8 +1,8 @@
 import type { ApiClient } from '@colonnade/embedded';
 import { type Db, type Document, MongoClient } from 'mongodb';
-import { nameDatabase } from '../../support/mongo.ts';
-import { against, type Figure } from '../figure.ts';
-import { interleave } from '../measure.ts';
+import { generateDatabaseName } from '../../support/mongo.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { interleaveTrials } from '../measure.ts';
 import { importRecords, startBenchStack } from '../parts/bench-stack.ts';
 
 const MINIONS = 1000;
@@ -12,7 +12,7 @@ const SECRET_EVERY = 5;
 const COLLECTIONS = ['pillars', 'colonnade_versions'];
 
 /** Times the import of one file of new pillars, from request to response. */
-export const importing: Figure = {
+export const importFigure: BenchFigure = {
   name: 'import',
   about: '10,000 pillars imported into MongoDB, compared with a bare bulkWrite of the same documents',
   async measure({ repeats, report }) {
@@ -24,7 +24,7 @@ export const importing: Figure = {
       ids.map((id) => ({ kind: 'minion', master: 'm0', id })),
     );
     await using client = new MongoClient(bench.place, { writeConcern: { w: 'majority', journal: true } });
-    const [estate, bare] = [client.db(), client.db(nameDatabase())];
+    const [estate, bare] = [client.db(), client.db(generateDatabaseName())];
     await copyIndexes(estate, bare);
     let round = 0;
     const measureRate = async (label: string, work: () => Promise<void>) => {
@@ -34,7 +34,7 @@ export const importing: Figure = {
       report(`${label}: ${seconds.toFixed(1)} s`);
       return { perSecond: PILLARS / seconds };
     };
-    const { ours, floor } = await interleave(repeats, {
+    const { ours, floor } = await interleaveTrials(repeats, {
       ours: () => measureRate('import', () => importPillars(bench.api, ids, `round_${++round}_`)),
       async floor() {
         const documentsByCollection = await readImportedDocuments(estate, `round_${round}_`);
@@ -45,7 +45,7 @@ export const importing: Figure = {
       },
     });
     return [
-      against(
+      withRatioGoal(
         {
           what: `import of ${PILLARS.toLocaleString('en')} pillars, mongo`,
           unit: 'records/s',

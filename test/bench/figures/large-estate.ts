@@ -2,19 +2,19 @@ import { randomUUID } from 'node:crypto';
 import { minionEnv } from '@colonnade/contracts';
 import type { BridgeClient } from '@colonnade/embedded';
 import type { Value, ValueObject } from '@colonnade/value';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { drive, inTurns, type Spread, spreadOf } from '../measure.ts';
-import { type AskingMaster, askAll } from '../parts/ask-all.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { computeSpread, interleaveCalls, runLoad, type Spread } from '../measure.ts';
+import { requestAllPillars, type SimulatedMaster } from '../parts/ask-all.ts';
 import {
-  askForPillar,
   type BenchStack,
   fillBenchEstate,
+  requestPillar,
   startBenchStack,
-  warmMerges,
+  warmUpMerges,
 } from '../parts/bench-stack.ts';
-import { diskOfMongo, fillMongo, OWN_PILLARS } from '../parts/fill-mongo.ts';
-import { residentMiB } from '../parts/memory.ts';
-import { processorUs, withProcessorTime } from '../parts/processor.ts';
+import { fillMongo, MONGO_PILLARS_PER_MINION, readMongoDiskBytes } from '../parts/fill-mongo.ts';
+import { readResidentMiB } from '../parts/memory.ts';
+import { readProcessCpuUs, withCpuTime } from '../parts/processor.ts';
 
 const MINIONS = { small: 1000, usual: 10_000, large: 100_000 };
 const MASTERS = 10;
@@ -27,7 +27,7 @@ const STRIDE = 7919;
 
 type Estate = {
   bench: BenchStack;
-  masters: readonly AskingMaster[];
+  masters: readonly SimulatedMaster[];
   /** Returns a different minion on each call. */
   next(): { master: string; id: string; bridge: BridgeClient };
 };
@@ -44,7 +44,7 @@ function nextMinionTarget(estate: Estate) {
 
 function merge(estate: Estate) {
   const { bridge, id } = estate.next();
-  return askForPillar(bridge, id);
+  return requestPillar(bridge, id);
 }
 
 function write(estate: Estate) {
@@ -104,7 +104,7 @@ const OPERATIONS: readonly Operation[] = [
 ];
 
 /** Compares two complete installations on MongoDB that differ only in their number of minions. */
-export const largeEstate: Figure = {
+export const largeEstateFigure: BenchFigure = {
   name: 'large-estate',
   about: 'MongoDB with 10⁴ minions and 10⁵ pillars (--large: 10⁵ and 10⁶), compared with 1,000 minions',
   async measure(options) {
@@ -112,26 +112,34 @@ export const largeEstate: Figure = {
     const minions = isLarge ? MINIONS.large : MINIONS.usual;
     await using smallBench = await startBenchStack('mongo');
     const small = await fillEstate(smallBench, MINIONS.small, options);
-    await askAll(small.masters);
-    const [first] = small.masters as [AskingMaster];
-    await warmMerges(first.bridges[0] as BridgeClient, WARM_UP_MERGES, first.minions);
+    await requestAllPillars(small.masters);
+    const [first] = small.masters as [SimulatedMaster];
+    await warmUpMerges(first.bridges[0] as BridgeClient, WARM_UP_MERGES, first.minions);
     // Try every request now, so that a failure shows up before the slow fill.
     for (const { run } of OPERATIONS) await run(small);
     report('the small estate is ready');
     await using largeBench = await startBenchStack('mongo');
     const large = await fillEstate(largeBench, minions, options);
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     // A run takes minutes, so report each figure as soon as it is ready.
-    const addRow = (row: Row) => {
+    const addRow = (row: BenchRow) => {
       const comparison = row.floor ? `, compared with ${row.floor.median.toFixed(1)}` : '';
       report(`${row.what}: ${row.ours.median.toFixed(1)} ${row.unit}${comparison}. ${row.note ?? ''}`);
       rows.push({ ...row, what: formatTitle(minions, row.what) });
     };
-    addRow(buildSingleValueRow('disk of one member', 'MiB', (await diskOfMongo(largeBench.place)) / 2 ** 20));
+    addRow(
+      buildSingleValueRow(
+        'disk of one member',
+        'MiB',
+        (await readMongoDiskBytes(largeBench.place)) / 2 ** 20,
+      ),
+    );
     addRow(await timeOnce(large, 'the first health check', () => get(large, '/health')));
     addRow(await timeOnce(large, 'the first counts of minions', () => get(large, '/counts')));
     addRow(
-      await timeOnce(large, `all ask once, ${MASTERS * WORKERS} at a time`, () => askAll(large.masters)),
+      await timeOnce(large, `all ask once, ${MASTERS * WORKERS} at a time`, () =>
+        requestAllPillars(large.masters),
+      ),
     );
     for (const row of await measureMemory(largeBench)) addRow(row);
     for (const operation of OPERATIONS) addRow(await compare(operation, large, small, options));
@@ -144,22 +152,22 @@ async function compare(
   large: Estate,
   small: Estate,
   { repeats, trialMs }: BenchOptions,
-): Promise<Row> {
+): Promise<BenchRow> {
   // Some `health` calls wait a second for the other processes, and one of those would fill a shorter round.
-  const rates = await inTurns(repeats, trialMs, { ours: () => run(large), floor: () => run(small) });
+  const rates = await interleaveCalls(repeats, trialMs, { ours: () => run(large), floor: () => run(small) });
   const measureCpuMs = async (estate: Estate) => {
-    const load = () => drive({ concurrency: 1, ms: trialMs / 2 }, () => run(estate));
-    const { all = 0 } = await withProcessorTime(Object.fromEntries(listProcessIds(estate).entries()), load);
+    const load = () => runLoad({ concurrency: 1, ms: trialMs / 2 }, () => run(estate));
+    const { all = 0 } = await withCpuTime(Object.fromEntries(listProcessIds(estate).entries()), load);
     return (all / 1000).toFixed(1);
   };
   const note = `processor time ${await measureCpuMs(large)} ms, compared with ${await measureCpuMs(small)} ms`;
   const floorIs = `the same with ${MINIONS.small.toLocaleString('en')} minions`;
   const times = { ours: toMs(rates.ours), floor: toMs(rates.floor) };
-  return against({ what, unit: 'ms', better: 'lower', ...times, floorIs, note }, { atMost: GOAL });
+  return withRatioGoal({ what, unit: 'ms', better: 'lower', ...times, floorIs, note }, { atMost: GOAL });
 }
 
 async function fillEstate(bench: BenchStack, count: number, { report }: BenchOptions): Promise<Estate> {
-  const masters: AskingMaster[] = [];
+  const masters: SimulatedMaster[] = [];
   for (let masterIndex = 0; masterIndex < MASTERS; masterIndex++) {
     const credentials = await bench.addMaster(`m${masterIndex}`);
     masters.push({
@@ -190,17 +198,18 @@ function listProcessIds({ bench: { stack, storePids } }: Estate): number[] {
   return [...storePids, ...[api, ...mergers, kms, sink, hooks, nats, redis].map(({ pid }) => pid)];
 }
 
-async function timeOnce(estate: Estate, what: string, run: () => Promise<unknown>): Promise<Row> {
-  const readCpuSeconds = () => listProcessIds(estate).reduce((sum, pid) => sum + processorUs(pid), 0) / 1e6;
+async function timeOnce(estate: Estate, what: string, run: () => Promise<unknown>): Promise<BenchRow> {
+  const readCpuSeconds = () =>
+    listProcessIds(estate).reduce((sum, pid) => sum + readProcessCpuUs(pid), 0) / 1e6;
   const [startedMs, beforeS] = [performance.now(), readCpuSeconds()];
   await run();
   const row = buildSingleValueRow(what, 's', (performance.now() - startedMs) / 1000);
   return { ...row, note: `processor time ${(readCpuSeconds() - beforeS).toFixed(1)} s` };
 }
 
-async function measureMemory({ stack: { api, mergers }, storePids }: BenchStack): Promise<Row[]> {
+async function measureMemory({ stack: { api, mergers }, storePids }: BenchStack): Promise<BenchRow[]> {
   const readLargestMiB = async (pids: readonly number[]) =>
-    Math.max(...(await Promise.all(pids.map(residentMiB))));
+    Math.max(...(await Promise.all(pids.map(readResidentMiB))));
   return [
     buildSingleValueRow('memory of the largest mongod', 'MiB', await readLargestMiB(storePids)),
     buildSingleValueRow(
@@ -208,16 +217,16 @@ async function measureMemory({ stack: { api, mergers }, storePids }: BenchStack)
       'MiB',
       await readLargestMiB(mergers.map(({ pid }) => pid)),
     ),
-    buildSingleValueRow('memory of pillar-api', 'MiB', await residentMiB(api.pid)),
+    buildSingleValueRow('memory of pillar-api', 'MiB', await readResidentMiB(api.pid)),
   ];
 }
 
-function buildSingleValueRow(what: string, unit: string, value: number): Row {
-  return { what, unit, better: 'lower', ours: spreadOf([value]) };
+function buildSingleValueRow(what: string, unit: string, value: number): BenchRow {
+  return { what, unit, better: 'lower', ours: computeSpread([value]) };
 }
 
 function formatTitle(minions: number, what: string): string {
-  const pillars = minions * OWN_PILLARS;
+  const pillars = minions * MONGO_PILLARS_PER_MINION;
   return `${minions.toLocaleString('en')} minions, ${pillars.toLocaleString('en')} pillars: ${what}`;
 }
 

@@ -1,10 +1,10 @@
 import type { MasterCredentials, Stack } from '@colonnade/embedded';
-import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
-import { startMergeFloor } from '../floor/merge-floor.ts';
-import { drive, interleave, type Load, type Spread } from '../measure.ts';
-import { askForPillar, type BenchStore, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
-import { withProcessorTime } from '../parts/processor.ts';
-import { type Form, startSaltWorkers } from '../parts/salt-workers.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
+import { startMergeBaseline } from '../floor/merge-floor.ts';
+import { interleaveTrials, type LoadResult, runLoad, type Spread } from '../measure.ts';
+import { type BenchStore, fillBenchEstate, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
+import { withCpuTime } from '../parts/processor.ts';
+import { type BridgeMode, startSaltWorkers } from '../parts/salt-workers.ts';
 
 const ECHO_BASELINE_LABEL =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';
@@ -24,29 +24,29 @@ const CONCURRENT_REASON =
   'each group of merges also waits for a synced audit record, which audit-sink writes on the same two cores';
 
 /** Measures a merge over the bridge with 20 pillars in 5 scopes, 5 secrets and a 3 KB reply. */
-export const merge: Figure = {
+export const mergeFigure: BenchFigure = {
   name: 'merge',
   about: 'one merge over the bridge, on SQLite and MongoDB, compared with a minimal pair of processes',
   async measure(options) {
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const store of ['sqlite', 'mongo'] as const)
-      rows.push(...(await rowsOrNone(`merge on ${store}`, options, () => measureStore(store, options))));
+      rows.push(...(await tryMeasure(`merge on ${store}`, options, () => measureStore(store, options))));
     return rows;
   },
 };
 
-async function measureStore(store: BenchStore, options: BenchOptions): Promise<Row[]> {
+async function measureStore(store: BenchStore, options: BenchOptions): Promise<BenchRow[]> {
   const { repeats, trialMs, report } = options;
   await using bench = await startBenchStack(store);
   const credentials = await bench.addMaster('m1');
   await fillBenchEstate(bench.api, 'm1');
   const bridge = bench.connect(credentials);
   const sealed = bench.connectSealed(credentials);
-  const replyBytes = JSON.stringify((await askForPillar(bridge)).pillar).length;
+  const replyBytes = JSON.stringify((await requestPillar(bridge)).pillar).length;
   report(`${store}: each reply is ${replyBytes} bytes`);
   const mongoUrl = store === 'mongo' ? bench.place : undefined;
-  await using baseline = await startMergeFloor(replyBytes - SECRET_BYTES, { mongoUrl });
-  await using auditedBaseline = await startMergeFloor(replyBytes - SECRET_BYTES, {
+  await using baseline = await startMergeBaseline(replyBytes - SECRET_BYTES, { mongoUrl });
+  await using auditedBaseline = await startMergeBaseline(replyBytes - SECRET_BYTES, {
     recorded: true,
     mongoUrl,
   });
@@ -55,18 +55,18 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<R
     { concurrency: 1, ms: trialMs },
     { concurrency: CONCURRENCY, ms: trialMs },
   ];
-  await warmUp(() => askForPillar(bridge));
-  await warmUp(() => askForPillar(sealed));
+  await warmUp(() => requestPillar(bridge));
+  await warmUp(() => requestPillar(sealed));
   await warmUp(baseline.ask);
   await warmUp(auditedBaseline.ask);
-  const concurrentResults = await interleave(repeats, {
-    ours: () => withProcessorTime(pids, () => drive(concurrentLoad, () => askForPillar(bridge))),
-    sealed: () => withProcessorTime(pids, () => drive(concurrentLoad, () => askForPillar(sealed))),
-    floor: () => withProcessorTime(baseline.pids, () => drive(concurrentLoad, baseline.ask)),
+  const concurrentResults = await interleaveTrials(repeats, {
+    ours: () => withCpuTime(pids, () => runLoad(concurrentLoad, () => requestPillar(bridge))),
+    sealed: () => withCpuTime(pids, () => runLoad(concurrentLoad, () => requestPillar(sealed))),
+    floor: () => withCpuTime(baseline.pids, () => runLoad(concurrentLoad, baseline.ask)),
   });
-  const serialResults = await interleave(repeats, {
-    ours: () => drive(serialLoad, () => askForPillar(bridge)),
-    floor: () => drive(serialLoad, auditedBaseline.ask),
+  const serialResults = await interleaveTrials(repeats, {
+    ours: () => runLoad(serialLoad, () => requestPillar(bridge)),
+    floor: () => runLoad(serialLoad, auditedBaseline.ask),
   });
   return [
     ...buildSerialRows(store, serialResults),
@@ -89,14 +89,14 @@ async function measureSealWithSalt(
   stack: Stack,
   credentials: MasterCredentials,
   { repeats, trialMs }: BenchOptions,
-): Promise<Row> {
+): Promise<BenchRow> {
   await using workers = await startSaltWorkers(stack, credentials, CONCURRENCY);
   const { client: _, ...pids } = getProcessIds(stack);
-  const trial = (form: Form) => async () => {
-    const cost = await withProcessorTime(pids, () => workers.ask(form, trialMs));
+  const trial = (form: BridgeMode) => async () => {
+    const cost = await withCpuTime(pids, () => workers.ask(form, trialMs));
     return { ...cost, Salt: cost.workersUs, all: cost.all + cost.workersUs };
   };
-  const results = await interleave(repeats, { ours: trial('sealed'), floor: trial('plain') });
+  const results = await interleaveTrials(repeats, { ours: trial('sealed'), floor: trial('plain') });
   return {
     ...buildSealedRow('sqlite', results, [...Object.keys(pids), 'Salt']),
     what: `merge, sqlite, sealed by Salt's module, processor time at ${CONCURRENCY}`,
@@ -124,9 +124,13 @@ function getProcessIds({ mergers, kms, sink, nats, redis }: Stack) {
   };
 }
 
-type Results<Measure extends string = keyof Load> = Record<'ours' | 'floor', Record<Measure, Spread>>;
+type Results<Measure extends string = keyof LoadResult> = Record<'ours' | 'floor', Record<Measure, Spread>>;
 
-function buildCpuRow(store: BenchStore, { ours, floor }: Results<string>, processes: readonly string[]): Row {
+function buildCpuRow(
+  store: BenchStore,
+  { ours, floor }: Results<string>,
+  processes: readonly string[],
+): BenchRow {
   return {
     what: `merge, ${store}, processor time at ${CONCURRENCY}`,
     unit: 'µs',
@@ -138,8 +142,8 @@ function buildCpuRow(store: BenchStore, { ours, floor }: Results<string>, proces
   };
 }
 
-function buildSealedRow(store: BenchStore, results: Results<string>, processes: readonly string[]): Row {
-  return against(
+function buildSealedRow(store: BenchStore, results: Results<string>, processes: readonly string[]): BenchRow {
+  return withRatioGoal(
     {
       ...buildCpuRow(store, results, processes),
       what: `merge, ${store}, sealed, processor time at ${CONCURRENCY}`,
@@ -151,7 +155,7 @@ function buildSealedRow(store: BenchStore, results: Results<string>, processes: 
   );
 }
 
-function buildSerialRows(store: BenchStore, { ours, floor }: Results): Row[] {
+function buildSerialRows(store: BenchStore, { ours, floor }: Results): BenchRow[] {
   const row = {
     unit: 'ms',
     better: 'lower',
@@ -159,7 +163,7 @@ function buildSerialRows(store: BenchStore, { ours, floor }: Results): Row[] {
   } as const;
   const tail = ours.p99Ms.median / ours.p50Ms.median;
   return [
-    against(
+    withRatioGoal(
       {
         ...row,
         what: `merge, ${store}, p50 at 1`,
@@ -180,7 +184,7 @@ function buildSerialRows(store: BenchStore, { ours, floor }: Results): Row[] {
   ];
 }
 
-function buildConcurrentRows(store: BenchStore, { ours, floor }: Results): Row[] {
+function buildConcurrentRows(store: BenchStore, { ours, floor }: Results): BenchRow[] {
   const row = {
     unit: '/s',
     better: 'higher',
@@ -189,7 +193,7 @@ function buildConcurrentRows(store: BenchStore, { ours, floor }: Results): Row[]
   } as const;
   const what = `merge, ${store}, at ${CONCURRENCY}`;
   return [
-    against(
+    withRatioGoal(
       { ...row, what, ours: ours.perSecond, reason: CONCURRENT_REASON },
       { atLeast: store === 'mongo' ? 0.65 : 0.6 },
     ),

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { kekOf, makeEnvelope, openEnvelope } from '../floor/envelope.ts';
-import { drive, interleave, loop, type Spread } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { decryptEnvelope, encryptEnvelope, parseKek } from '../floor/envelope.ts';
+import { interleaveTrials, measureSyncRate, runLoad, type Spread } from '../measure.ts';
 import { BENCH_MINION, startBenchStack } from '../parts/bench-stack.ts';
 import { startOpenBao } from '../parts/openbao.ts';
-import { prepareOpening, SECRET } from '../parts/opening.ts';
+import { prepareDecryption, SECRET } from '../parts/opening.ts';
 
 const CONCURRENCY = 16;
 /** The batch sizes of a typical merge and of a large one. */
@@ -23,19 +23,19 @@ const LOOP_REASON =
  * Decrypts secrets in both of the ways that a merger does: from their scope's bundle, and individually in crypto-kms,
  * as for a new bundle.
  */
-export const open: Figure = {
+export const openFigure: BenchFigure = {
   name: 'open',
   about: 'secrets decrypted per second, compared with a bare loop on one core and with OpenBao transit',
   async measure(options) {
     await using bench = await startBenchStack('sqlite');
     await using bao = await startOpenBao();
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const size of [SMALL, LARGE]) {
-      const ours = await prepareOpening(bench, size);
+      const ours = await prepareDecryption(bench, size);
       const sealed = await bao.seal(
         Array.from({ length: size }, () => Buffer.from(SECRET).toString('base64')),
       );
-      const results = await interleave(options.repeats, {
+      const results = await interleaveTrials(options.repeats, {
         bundled: () => measureItemRate(options, size, ours.openBundled),
         ours: () => measureItemRate(options, size, ours.open),
         bao: () => measureItemRate(options, size, () => bao.open(sealed)),
@@ -50,7 +50,7 @@ export const open: Figure = {
 
 type Results = Record<'bundled' | 'ours' | 'bao' | 'bare', { perSecond: Spread }>;
 
-function buildRows(size: number, { bundled, ours, bao, bare }: Results): Row[] {
+function buildRows(size: number, { bundled, ours, bao, bare }: Results): BenchRow[] {
   const what = `open, batches of ${size}, ${CONCURRENCY} at once`;
   const row = { unit: 'items/s', better: 'higher', floor: bao.perSecond, floorIs: BAO_LABEL } as const;
   const goal = size === LARGE ? { called: 'level', atLeast: 0.9 } : { called: 'ahead', atLeast: 1 };
@@ -62,21 +62,31 @@ function buildRows(size: number, { bundled, ours, bao, bare }: Results): Row[] {
     floorIs: LOOP_LABEL,
   };
   return [
-    against({ ...row, what: `${what}, and OpenBao`, ours: bundled.perSecond, reason: BUNDLED_REASON }, goal),
-    against({ ...unbundledRow, what: `${what}, without a bundle, and OpenBao`, reason: BAO_REASON }, goal),
-    size === LARGE ? against({ ...loopRow, reason: LOOP_REASON }, { atLeast: 0.7 }) : loopRow,
+    withRatioGoal(
+      { ...row, what: `${what}, and OpenBao`, ours: bundled.perSecond, reason: BUNDLED_REASON },
+      goal,
+    ),
+    withRatioGoal(
+      { ...unbundledRow, what: `${what}, without a bundle, and OpenBao`, reason: BAO_REASON },
+      goal,
+    ),
+    size === LARGE ? withRatioGoal({ ...loopRow, reason: LOOP_REASON }, { atLeast: 0.7 }) : loopRow,
   ];
 }
 
 async function measureItemRate({ trialMs }: BenchOptions, size: number, work: () => Promise<unknown>) {
-  const { perSecond } = await drive({ concurrency: CONCURRENCY, ms: trialMs }, work);
+  const { perSecond } = await runLoad({ concurrency: CONCURRENCY, ms: trialMs }, work);
   return { perSecond: perSecond * size };
 }
 
 function measureBareDecryption(ms: number): number {
-  const kek = kekOf(randomBytes(32).toString('base64'));
+  const kek = parseKek(randomBytes(32).toString('base64'));
   const envelopes = Array.from({ length: 100 }, (_, i) =>
-    makeEnvelope(kek, `minion:${BENCH_MINION}:secret_${i}`, SECRET),
+    encryptEnvelope(kek, `minion:${BENCH_MINION}:secret_${i}`, SECRET),
   );
-  return loop(ms, () => void envelopes.map((envelope) => openEnvelope(kek, envelope)), envelopes.length);
+  return measureSyncRate(
+    ms,
+    () => void envelopes.map((envelope) => decryptEnvelope(kek, envelope)),
+    envelopes.length,
+  );
 }

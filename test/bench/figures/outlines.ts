@@ -1,8 +1,8 @@
 import { fromPlain } from '@colonnade/value';
-import { writeEstate } from '../../support/stack.ts';
-import { against, type Figure } from '../figure.ts';
-import { drive, interleave } from '../measure.ts';
-import { askForPillar, startBenchStack } from '../parts/bench-stack.ts';
+import { createEstateWriter } from '../../support/stack.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { interleaveTrials, runLoad } from '../measure.ts';
+import { requestPillar, startBenchStack } from '../parts/bench-stack.ts';
 
 const SITES = 50;
 const REFERENCES_PER_SITE = 4;
@@ -26,14 +26,14 @@ function buildSites(getFields: (site: number) => object, getUpstream: (host: str
   return fromPlain(Object.fromEntries(range(SITES).map((site) => [`site_${site}`, buildSite(site)])));
 }
 
-export const outlines: Figure = {
+export const outlinesFigure: BenchFigure = {
   name: 'outlines',
   about:
     'one merge of 200 KiB with 50 secret fields and 200 references, compared with the same data stored literally',
   async measure({ repeats, trialMs }) {
     await using bench = await startBenchStack('sqlite');
     const bridge = bench.connect(await bench.addMaster('m1'));
-    const write = writeEstate(bench.api);
+    const write = createEstateWriter(bench.api);
     const toMinionTarget = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
     for (const id of ['outlined', 'literal']) await write.minion('m1', id, []);
     await write.pillar({ tgt_type: 'root' }, 'hosts', hosts);
@@ -54,13 +54,13 @@ export const outlines: Figure = {
       await write.pillar(toMinionTarget('literal'), `password_${site}`, buildPassword(site), true);
 
     const createTrial = (minionId: string) => () =>
-      drive({ concurrency: 1, ms: trialMs }, () => askForPillar(bridge, minionId));
-    const { ours, floor } = await interleave(repeats, {
+      runLoad({ concurrency: 1, ms: trialMs }, () => requestPillar(bridge, minionId));
+    const { ours, floor } = await interleaveTrials(repeats, {
       ours: createTrial('outlined'),
       floor: createTrial('literal'),
     });
     return [
-      against(
+      withRatioGoal(
         {
           what: 'merge, 200 KiB with 50 secret fields and 200 references, p50',
           unit: 'ms',

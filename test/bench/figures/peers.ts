@@ -6,17 +6,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ensureVenv, readRequirements } from '../../support/python.ts';
 import { tempDir } from '../../support/temp.ts';
-import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
-import { startMergeFloor } from '../floor/merge-floor.ts';
-import { spreadOf } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, tryMeasure, withRatioGoal } from '../figure.ts';
+import { startMergeBaseline } from '../floor/merge-floor.ts';
+import { computeSpread } from '../measure.ts';
 import {
   BENCH_MINION,
   type BenchStore,
   fillBenchEstate,
   startBenchStack,
-  warmMerges,
+  warmUpMerges,
 } from '../parts/bench-stack.ts';
-import { type Peer, type Peers, startPeers } from '../parts/peer-modules.ts';
+import { type PeerModule, type PeerModules, startPeerModules } from '../parts/peer-modules.ts';
 
 const run = promisify(execFile);
 const saltDir = path.join(import.meta.dirname, '..', '..', 'salt');
@@ -45,7 +45,7 @@ const PAUSES = 5;
 const REASON = "Colonnade's module waits for Redis, the merger and crypto-kms";
 
 /** Compares Colonnade's external pillar with Salt's own, using the same minion and the same Salt. */
-export const peers: Figure = {
+export const peersFigure: BenchFigure = {
   name: 'peers',
   about:
     "time in ext_pillar for one compile, compared with Salt's stack, cmd_json, redis, mongo, gpg and vault",
@@ -57,12 +57,12 @@ export const peers: Figure = {
     const pillars = Object.fromEntries(
       Array.from({ length: PILLARS }, (_, i) => [`pillar_${i}`, { n: i, ratio: 0.5, text: 'x'.repeat(150) }]),
     );
-    await using saltPeers = await startPeers(dir, BENCH_MINION, pillars, python.command, report);
+    await using saltPeers = await startPeerModules(dir, BENCH_MINION, pillars, python.command, report);
     await writeMasterConfig(dir, Object.values(saltPeers.peers));
-    const time = (store: BenchStore, peerModules: Peers['peers']) =>
+    const time = (store: BenchStore, peerModules: PeerModules['peers']) =>
       timeStore(store, peerModules, python, dir, options);
     const timings = await time('sqlite', saltPeers.peers);
-    const mongoRows = await rowsOrNone('ext_pillar on mongo', options, async () => {
+    const mongoRows = await tryMeasure('ext_pillar on mongo', options, async () => {
       const { vault } = saltPeers.peers;
       return [buildMongoRow(await time('mongo', vault === undefined ? {} : { vault }), vault)];
     });
@@ -73,7 +73,7 @@ export const peers: Figure = {
 /** Starts Colonnade on a store, and lets its module take turns with the others. */
 async function timeStore(
   store: BenchStore,
-  peerModules: Peers['peers'],
+  peerModules: PeerModules['peers'],
   python: Python,
   dir: string,
   { repeats, report }: BenchOptions,
@@ -82,7 +82,7 @@ async function timeStore(
   const credentials = await bench.addMaster('m1');
   const { redisPassword, redisUser, token } = credentials;
   await fillBenchEstate(bench.api, 'm1');
-  await warmMerges(bench.connectSealed(credentials), WARM_UP_MERGES);
+  await warmUpMerges(bench.connectSealed(credentials), WARM_UP_MERGES);
   await writeSecretFile(path.join(dir, 'password'), redisPassword);
   await writeSecretFile(path.join(dir, 'token'), token);
   const { host, port } = bench.stack.redis;
@@ -117,12 +117,12 @@ type Python = { command: string; env: NodeJS.ProcessEnv };
  */
 type Timings = { inRow: Map<string, number[]>; first: number[] };
 
-function toRows({ inRow }: Timings, { peers: peerModules, missing }: Peers): Row[] {
-  const ours = spreadOf(inRow.get('colonnade') ?? []);
+function toRows({ inRow }: Timings, { peers: peerModules, missing }: PeerModules): BenchRow[] {
+  const ours = computeSpread(inRow.get('colonnade') ?? []);
   const failedPeers = Object.keys(peerModules).filter((name) => !inRow.has(name));
   const unavailablePeers = [...missing, ...failedPeers.map((name) => `${name}: returned no pillar`)];
   const row = { unit: 'ms', better: 'lower', ours } as const;
-  const rows: Row[] = [
+  const rows: BenchRow[] = [
     {
       ...row,
       what: 'time in ext_pillar, 20 pillars, 5 secrets opened',
@@ -135,15 +135,15 @@ function toRows({ inRow }: Timings, { peers: peerModules, missing }: Peers): Row
   ];
   for (const [name, { is: floorIs }] of Object.entries(peerModules)) {
     if (failedPeers.includes(name)) continue;
-    const floor = spreadOf(inRow.get(name) ?? []);
+    const floor = computeSpread(inRow.get(name) ?? []);
     const goal = { text: `level: ≤ ${TIE_RATIO} ×`, met: ours.median <= TIE_RATIO * floor.median };
     rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal, reason: REASON });
   }
   return rows;
 }
 
-function buildMongoRow({ inRow }: Timings, vault: Peer | undefined): Row {
-  const ours = spreadOf(inRow.get('colonnade') ?? []);
+function buildMongoRow({ inRow }: Timings, vault: PeerModule | undefined): BenchRow {
+  const ours = computeSpread(inRow.get('colonnade') ?? []);
   const row = {
     what: "time in ext_pillar on MongoDB, and Salt's vault",
     unit: 'ms',
@@ -155,14 +155,17 @@ function buildMongoRow({ inRow }: Timings, vault: Peer | undefined): Row {
     return { ...row, note: 'vault is unavailable on this machine' };
   const reason =
     'each merge waits for a linearizable read, which three MongoDB members on the same cores confirm';
-  return against({ ...row, floor: spreadOf(vaultTimes), floorIs: vault.is, reason }, { atMost: MONGO_GOAL });
+  return withRatioGoal(
+    { ...row, floor: computeSpread(vaultTimes), floorIs: vault.is, reason },
+    { atMost: MONGO_GOAL },
+  );
 }
 
 /**
  * Any process responds slowly after a few idle seconds, so this row's baseline pauses for as long as Colonnade does.
  */
-async function measureAfterPause({ first }: Timings, repeats: number): Promise<Row> {
-  await using baseline = await startMergeFloor(FLOOR_REPLY_BYTES);
+async function measureAfterPause({ first }: Timings, repeats: number): Promise<BenchRow> {
+  await using baseline = await startMergeBaseline(FLOOR_REPLY_BYTES);
   for (let i = 0; i < WARM_UP_MERGES; i++) await baseline.ask();
   const medians: number[] = [];
   for (let i = 0; i < repeats; i++) {
@@ -173,14 +176,14 @@ async function measureAfterPause({ first }: Timings, repeats: number): Promise<R
       await baseline.ask();
       times.push(performance.now() - startedMs);
     }
-    medians.push(spreadOf(times).median);
+    medians.push(computeSpread(times).median);
   }
   return {
     what: 'time in ext_pillar, the first after seconds of nothing',
     unit: 'ms',
     better: 'lower',
-    ours: spreadOf(first),
-    floor: spreadOf(medians),
+    ours: computeSpread(first),
+    floor: computeSpread(medians),
     floorIs: 'without Salt: the two processes of `merge`, after three idle seconds',
     note: 'on this machine, the first memory access after an idle second is slow',
   };
@@ -221,8 +224,8 @@ async function timeOnce(
   for (const [name, reason] of Object.entries(failed)) report(`${name} returned no pillar: ${reason}`);
   const working = Object.entries(times).filter(([name]) => failed[name] === undefined);
   return {
-    inRow: working.map(([name, durations]) => [name, spreadOf(durations).median]),
-    first: spreadOf(first.colonnade ?? []).median,
+    inRow: working.map(([name, durations]) => [name, computeSpread(durations).median]),
+    first: computeSpread(first.colonnade ?? []).median,
   };
 }
 
@@ -242,7 +245,7 @@ async function prepareSalt(dir: string, report: (text: string) => void): Promise
   return { command, env: { ...env, PYTHONPATH: lib, PYTHONWARNINGS: 'ignore' } };
 }
 
-async function writeMasterConfig(dir: string, peers: readonly Peer[]): Promise<void> {
+async function writeMasterConfig(dir: string, peers: readonly PeerModule[]): Promise<void> {
   const config = {
     root_dir: dir,
     cachedir: path.join(dir, 'cache'),

@@ -1,15 +1,21 @@
 import { randomUUID } from 'node:crypto';
-import { BULK_MEDIA_TYPES, LIMITS, MERGE_OPTIONS, minionTarget, type Plan } from '@colonnade/contracts';
+import {
+  BULK_MEDIA_TYPES,
+  LIMITS,
+  MERGE_OPTIONS_PILLAR,
+  minionTarget,
+  type Plan,
+} from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import { against, type Figure, type Row } from '../figure.ts';
-import { interleave, type Spread, spreadOf } from '../measure.ts';
-import { askForPillar, type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
-import { filledMinion, openFilled } from '../parts/fill.ts';
-import { processorUs } from '../parts/processor.ts';
+import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
+import { computeSpread, interleaveTrials, type Spread } from '../measure.ts';
+import { type BenchStack, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
+import { getFillerMinionId, openBenchStore } from '../parts/fill.ts';
+import { readProcessCpuUs } from '../parts/processor.ts';
 
 const [SMALL, LARGE] = [10_000, 100_000];
-const DEEP_MERGE_PILLARS = { [MERGE_OPTIONS]: { ntp: 'deep' } };
+const DEEP_MERGE_PILLARS = { [MERGE_OPTIONS_PILLAR]: { ntp: 'deep' } };
 const GOAL_MS = 2000;
 const GOAL_GROWTH = 12;
 const MAX_PLAN_MS = 60_000;
@@ -18,7 +24,7 @@ const MAX_PLAN_MS = 60_000;
  * Times a plan for a repository that owns `base`. Each minion overrides part of the pillar, so no two can share a
  * merge.
  */
-export const plan: Figure = {
+export const planFigure: BenchFigure = {
   name: 'plan',
   about: 'planning a change to one value in base',
   async measure({ repeats }) {
@@ -28,16 +34,19 @@ export const plan: Figure = {
       await prepareTrials(smallBench, SMALL),
       await prepareTrials(largeBench, LARGE),
     ];
-    const { small, large } = await interleave(repeats, { small: smallTrials.plan, large: largeTrials.plan });
+    const { small, large } = await interleaveTrials(repeats, {
+      small: smallTrials.plan,
+      large: largeTrials.plan,
+    });
     const { planMs, mergesMs } = await planWhileMerging(largeTrials);
-    const row = { unit: 'ms', better: 'lower' } satisfies Partial<Row>;
+    const row = { unit: 'ms', better: 'lower' } satisfies Partial<BenchRow>;
     const buildTimeGoal = (ms: number, { median }: Spread) => ({ text: `≤ ${ms} ms`, met: median <= ms });
     const buildGrowthRow = (what: string, metric: keyof typeof small) =>
-      against(
+      withRatioGoal(
         { ...row, what, ours: large[metric], floor: small[metric], floorIs: 'for 10,000' },
         { atMost: GOAL_GROWTH },
       );
-    const merges = spreadOf(mergesMs);
+    const merges = computeSpread(mergesMs);
     return [
       {
         ...row,
@@ -88,14 +97,14 @@ async function prepareTrials(bench: BenchStack, minions: number) {
   ];
   const { pid } = bench.stack.api;
   return {
-    merge: (index: number) => askForPillar(bridge, filledMinion(index % minions)),
+    merge: (index: number) => requestPillar(bridge, getFillerMinionId(index % minions)),
     async plan() {
       const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
-      const [startMs, startUs] = [performance.now(), processorUs(pid)];
+      const [startMs, startUs] = [performance.now(), readProcessCpuUs(pid)];
       const response = await bench.api.stream('POST', '/estate-files/plan', { body, headers });
       const { effects } = (await response.json()) as Plan;
       if (effects?.affected !== minions) throw new Error(`the plan affects ${effects?.affected} minions`);
-      return { ms: performance.now() - startMs, processorMs: (processorUs(pid) - startUs) / 1000 };
+      return { ms: performance.now() - startMs, processorMs: (readProcessCpuUs(pid) - startUs) / 1000 };
     },
   };
 }
@@ -119,13 +128,13 @@ async function planWhileMerging({ plan, merge }: Awaited<ReturnType<typeof prepa
     }
   };
   const [{ ms }] = await Promise.all([planning, mergeAll()]);
-  return { planMs: spreadOf([ms]), mergesMs };
+  return { planMs: computeSpread([ms]), mergesMs };
 }
 
 async function addMinions({ place }: BenchStack, count: number): Promise<void> {
-  await using store = await openFilled(place);
+  await using store = await openBenchStore(place);
   for (let offset = 0; offset < count; offset += LIMITS.pageRows) {
-    const ids = Array.from({ length: LIMITS.pageRows }, (_, i) => filledMinion(offset + i));
+    const ids = Array.from({ length: LIMITS.pageRows }, (_, i) => getFillerMinionId(offset + i));
     const mutations = ids.flatMap((id): Mutation[] => {
       const pillar = { name: 'ntp', value: fromPlain({ source: id }), isSecret: false };
       return [

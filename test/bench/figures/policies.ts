@@ -1,12 +1,12 @@
-import { writeEstate } from '../../support/stack.ts';
-import type { Figure } from '../figure.ts';
-import { drive, interleave } from '../measure.ts';
-import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
+import { createEstateWriter } from '../../support/stack.ts';
+import type { BenchFigure } from '../figure.ts';
+import { interleaveTrials, runLoad } from '../measure.ts';
+import { fillBenchEstate, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
 
 const DIRECTIVES = 250;
 const APPLIED = 25;
 
-export const policies: Figure = {
+export const policiesFigure: BenchFigure = {
   name: 'policies',
   about: `one merge with ${DIRECTIVES} directives at the root, compared with the same merge without any`,
   async measure({ repeats, trialMs }) {
@@ -17,11 +17,11 @@ export const policies: Figure = {
       await fillBenchEstate(bench.api, 'm1');
       return {
         api: bench.api,
-        trial: () => drive({ concurrency: 1, ms: trialMs }, () => askForPillar(bridge)),
+        trial: () => runLoad({ concurrency: 1, ms: trialMs }, () => requestPillar(bridge)),
       };
     };
     const [withRules, withoutRules] = [await start(), await start()];
-    const put = writeEstate(withRules.api).pillar.bind(null, { tgt_type: 'root' });
+    const put = createEstateWriter(withRules.api).pillar.bind(null, { tgt_type: 'root' });
     const ids = Array.from({ length: DIRECTIVES }, (_, index) => `d${index}`);
     await put('technique/t/1', {
       instances: 'many',
@@ -30,7 +30,10 @@ export const policies: Figure = {
     });
     for (const id of ids) await put(`directive/${id}`, { technique: 't/1', parameters: { id } });
     await put('rule/base', { directives: ids.slice(0, APPLIED) });
-    const { ours, floor } = await interleave(repeats, { ours: withRules.trial, floor: withoutRules.trial });
+    const { ours, floor } = await interleaveTrials(repeats, {
+      ours: withRules.trial,
+      floor: withoutRules.trial,
+    });
     const what = `merge, ${APPLIED} of ${DIRECTIVES} directives applied, p50`;
     return [
       {

@@ -4,15 +4,15 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { tempDir } from '../../support/temp.ts';
-import { against, type Figure, type Row } from '../figure.ts';
-import { type Spread, spreadOf } from '../measure.ts';
-import { startBenchStack, warmMerges } from '../parts/bench-stack.ts';
+import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
+import { computeSpread, type Spread } from '../measure.ts';
+import { startBenchStack, warmUpMerges } from '../parts/bench-stack.ts';
 import { createGpgKey } from '../parts/gpg.ts';
-import { minionsOfTree, SECRETS, writePillarTree } from '../parts/pillar-tree.ts';
+import { buildTreeMinions, SECRETS, writePillarTree } from '../parts/pillar-tree.ts';
 import { type SaltMaster, setUpSaltMaster } from '../parts/salt-master.ts';
 
 const SEED = 1;
-const MINIONS = minionsOfTree(8);
+const MINIONS = buildTreeMinions(8);
 /** The number of times each minion is compiled per round. */
 const PASSES = 5;
 const WARM_UP_MERGES = 2000;
@@ -23,7 +23,7 @@ type Worker = Disposable & { compile(minion: string): Promise<CompileResult> };
 type Pillars = ReadonlyMap<string, CompileResult['pillar']>;
 
 /** Shows what a master gains or loses by migrating, including all of Salt's own work on a pillar. */
-export const realShape: Figure = {
+export const realShapeFigure: BenchFigure = {
   name: 'real-shape',
   about: 'a full Salt compile of a 100 KiB pillar: from Colonnade, from SLS files, and from static JSON',
   async measure({ repeats, report }) {
@@ -38,7 +38,7 @@ export const realShape: Figure = {
     const master = await setUpSaltMaster(bench.stack, credentials, options);
     report('salt-run colonnade.export');
     await master.exportPillars();
-    await warmMerges(bench.connectSealed(credentials), WARM_UP_MERGES, Object.keys(MINIONS));
+    await warmUpMerges(bench.connectSealed(credentials), WARM_UP_MERGES, Object.keys(MINIONS));
 
     report('compiling from the files');
     using files = await startWorker(master, path.join(dir, 'files'), {});
@@ -58,8 +58,10 @@ export const realShape: Figure = {
   },
 };
 
-function toRows(timings: Record<'ours' | 'command' | 'sls' | 'files', Spread>, pillars: Pillars): Row[] {
-  const kib = spreadOf([...pillars.values()].map((pillar) => JSON.stringify(pillar).length / 1024)).median;
+function toRows(timings: Record<'ours' | 'command' | 'sls' | 'files', Spread>, pillars: Pillars): BenchRow[] {
+  const kib = computeSpread(
+    [...pillars.values()].map((pillar) => JSON.stringify(pillar).length / 1024),
+  ).median;
   const what = `Salt's whole compile, ${Math.round(kib)} KiB, ${SECRETS.common + SECRETS.role} secrets`;
   const note = 'every compile gave the same pillar as the files';
   const row = { unit: 'ms', better: 'lower', ours: timings.ours, note } as const;
@@ -70,12 +72,16 @@ function toRows(timings: Record<'ours' | 'command' | 'sls' | 'files', Spread>, p
     floorIs,
   });
   return [
-    against(buildComparisonRow('static JSON', timings.sls, 'one SLS file with `#!json`, nothing decrypted'), {
-      atMost: 1.1,
-    }),
-    against(buildComparisonRow('cmd_json', timings.command, '`cat` of the same JSON, nothing decrypted'), {
-      atMost: 1.1,
-    }),
+    withRatioGoal(
+      buildComparisonRow('static JSON', timings.sls, 'one SLS file with `#!json`, nothing decrypted'),
+      {
+        atMost: 1.1,
+      },
+    ),
+    withRatioGoal(
+      buildComparisonRow('cmd_json', timings.command, '`cat` of the same JSON, nothing decrypted'),
+      { atMost: 1.1 },
+    ),
     buildComparisonRow('its files', timings.files, 'the pillar tree, with Jinja and gpg'),
   ];
 }
@@ -147,7 +153,7 @@ async function timeInterleaved<Name extends string>(
     }
   }
   // Discard the warm-up round.
-  const computeMedians = (rounds: number[][]) => rounds.slice(1).map((times) => spreadOf(times).median);
-  const spreads = sources.map(({ name, rounds }) => [name, spreadOf(computeMedians(rounds))]);
+  const computeMedians = (rounds: number[][]) => rounds.slice(1).map((times) => computeSpread(times).median);
+  const spreads = sources.map(({ name, rounds }) => [name, computeSpread(computeMedians(rounds))]);
   return Object.fromEntries(spreads) as Record<Name, Spread>;
 }

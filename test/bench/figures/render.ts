@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { cliProgram } from '../../support/bundles.ts';
+import { getCliPath } from '../../support/bundles.ts';
 import { tempDir } from '../../support/temp.ts';
-import { against, type Figure } from '../figure.ts';
-import { interleave } from '../measure.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { interleaveTrials } from '../measure.ts';
 
 const [FEW_MINIONS, MANY_MINIONS] = [1000, 10_000];
 /** The number of entries, of about 100 bytes each, in the pillar that all minions share. */
@@ -16,12 +16,12 @@ const REPORT_PEAK_MEMORY =
   'data:text/javascript,process.on("exit",()=>console.log(process.resourceUsage().maxRSS))';
 
 /** Each minion has a file, grains, a rule, a deep merge, references and a password of its own. */
-export const render: Figure = {
+export const renderFigure: BenchFigure = {
   name: 'render',
   about: "colonnade render, from the estate's files",
   async measure({ repeats }) {
     await using dir = await tempDir('render');
-    const { few, many, heavy } = await interleave(repeats, {
+    const { few, many, heavy } = await interleaveTrials(repeats, {
       few: prepareTrial(path.join(dir.path, 'few'), FEW_MINIONS, LIGHT),
       many: prepareTrial(path.join(dir.path, 'many'), MANY_MINIONS, LIGHT),
       heavy: prepareTrial(path.join(dir.path, 'heavy'), MANY_MINIONS, HEAVY),
@@ -34,12 +34,12 @@ export const render: Figure = {
       ({ outputMiB }) => `${Math.round(outputMiB.median)} MiB of output`,
     ) as [string, string];
     return [
-      against(
+      withRatioGoal(
         { ...time, what: 'rendering 10,000 minions', ours: many.s, floor: few.s, floorIs: 'for 1,000' },
         { atMost: MANY_MINIONS / FEW_MINIONS },
       ),
       { ...time, what: `the same with ${large}`, ours: heavy.s },
-      against(
+      withRatioGoal(
         {
           ...memory,
           what: `peak memory with ${large}`,
@@ -86,7 +86,7 @@ function prepareTrial(dir: string, minions: number, entries: number) {
     const args = [
       '--import',
       REPORT_PEAK_MEMORY,
-      cliProgram(),
+      getCliPath(),
       ...'render estate --out pillar --grains grains.json'.split(' '),
     ];
     const startMs = performance.now();

@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
-import { openEstateStore, parsePlace } from '@colonnade/estate-store';
+import { openEstateStore, parseEstateLocation } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { waitFor } from '../../support/wait-for.ts';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { drive, interleave, spreadOf } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { computeSpread, interleaveTrials, runLoad } from '../measure.ts';
 import {
   BENCH_MINION,
   type BenchStack,
@@ -25,7 +25,7 @@ const KEY_ENV = { KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };
 type Progress = { state: string; left: number; run: { rewrapped: number } | null };
 
 /** Measures key rotation and rewrapping while minions are requesting pillars. */
-export const rewrap: Figure = {
+export const rewrapFigure: BenchFigure = {
   name: 'rewrap',
   about: 'rewrapping stored values under a new key: its speed, and its effect on merge latency',
   async measure(options) {
@@ -34,14 +34,14 @@ export const rewrap: Figure = {
 };
 
 /** Measures an unthrottled rewrap with no other load. */
-async function measureRewrapRates({ repeats, report }: BenchOptions): Promise<Row[]> {
+async function measureRewrapRates({ repeats, report }: BenchOptions): Promise<BenchRow[]> {
   await using sqlite = await startUnthrottled('sqlite');
   await using mongo = await startUnthrottled('mongo');
-  const results = await interleave(repeats, {
+  const results = await interleaveTrials(repeats, {
     sqlite: () => rewrapOnce(sqlite, (text) => report(`SQLite: ${text}`)),
     mongo: () => rewrapOnce(mongo, (text) => report(`MongoDB: ${text}`)),
   });
-  const buildRow = (store: BenchStore): Row => ({
+  const buildRow = (store: BenchStore): BenchRow => ({
     what: `rewrap of ${RATE_VALUES.toLocaleString('en')} values, ${store}, no throttle`,
     unit: 'values/s',
     better: 'higher',
@@ -49,7 +49,7 @@ async function measureRewrapRates({ repeats, report }: BenchOptions): Promise<Ro
     note: 'each value is stored in both a pillar and its version',
   });
   const baseline = { floor: results.sqlite.perSecond, floorIs: 'the same on SQLite' };
-  return [buildRow('sqlite'), against({ ...buildRow('mongo'), ...baseline }, { atLeast: 0.5 })];
+  return [buildRow('sqlite'), withRatioGoal({ ...buildRow('mongo'), ...baseline }, { atLeast: 0.5 })];
 }
 
 async function startUnthrottled(store: BenchStore): Promise<BenchStack> {
@@ -62,7 +62,7 @@ async function startUnthrottled(store: BenchStore): Promise<BenchStack> {
 
 /** Reads progress directly from the store, because the API would count all remaining values on every request. */
 async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['report']) {
-  await using store = await openEstateStore(parsePlace(place));
+  await using store = await openEstateStore(parseEstateLocation(place));
   await rotate(api);
   await api.call('POST', '/keys/pillars/rewrap');
   const readFinishedRun = async () => {
@@ -77,19 +77,19 @@ async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['repo
 }
 
 /** Measures merge latency during a rewrap with the default throttle. */
-async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): Promise<Row[]> {
+async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): Promise<BenchRow[]> {
   await using bench = await startBenchStack('sqlite', 1, KEY_ENV);
   const credentials = await bench.addMaster('m0');
   await fillBenchEstate(bench.api, 'm0');
   await fillSecrets(bench.api, VALUES);
   const bridge = bench.connect(credentials);
-  const runMerges = () => drive({ concurrency: CONCURRENCY, ms: trialMs }, () => mergeOnce(bridge));
+  const runMerges = () => runLoad({ concurrency: CONCURRENCY, ms: trialMs }, () => mergeOnce(bridge));
   await runMerges();
   const [baselineP99s, rewrapP99s, rotationP99s]: number[][] = [[], [], []];
   for (let round = 0; round < repeats; round++) baselineP99s?.push((await runMerges()).p99Ms);
   const [, load] = await Promise.all([
     rotate(bench.api),
-    drive({ concurrency: CONCURRENCY, ms: 4000 }, () => mergeOnce(bridge)),
+    runLoad({ concurrency: CONCURRENCY, ms: 4000 }, () => mergeOnce(bridge)),
   ]);
   rotationP99s?.push(load.p99Ms);
   await bench.api.call('POST', '/keys/pillars/rewrap');
@@ -102,18 +102,22 @@ async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): 
   const row = {
     unit: 'ms',
     better: 'lower',
-    floor: spreadOf(baselineP99s ?? []),
+    floor: computeSpread(baselineP99s ?? []),
     floorIs: 'without it',
   } as const;
   return [
-    against(
-      { ...row, what: `merge p99 during a rewrap, ${CONCURRENCY} at once`, ours: spreadOf(rewrapP99s ?? []) },
+    withRatioGoal(
+      {
+        ...row,
+        what: `merge p99 during a rewrap, ${CONCURRENCY} at once`,
+        ours: computeSpread(rewrapP99s ?? []),
+      },
       { atMost: 2 },
     ),
     {
       ...row,
       what: `merge p99 during a rotation, ${CONCURRENCY} at once`,
-      ours: spreadOf(rotationP99s ?? []),
+      ours: computeSpread(rotationP99s ?? []),
       goal: { text: 'no failed request', met: true },
     },
   ];

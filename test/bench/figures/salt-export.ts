@@ -1,19 +1,19 @@
 import { cp } from 'node:fs/promises';
 import path from 'node:path';
-import { stackForTests } from '../../support/stack.ts';
+import { startTestStack } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
-import type { Figure } from '../figure.ts';
-import { spreadOf } from '../measure.ts';
+import type { BenchFigure } from '../figure.ts';
+import { computeSpread } from '../measure.ts';
 import { setUpSaltMaster } from '../parts/salt-master.ts';
 
 const tree = path.join(import.meta.dirname, '..', '..', 'salt', 'estate');
 
-export const saltExport: Figure = {
+export const saltExportFigure: BenchFigure = {
   name: 'salt-export',
   about: 'salt-run colonnade.export: render, import and compare every minion',
   async measure({ large }) {
     const count = large ? 5000 : 30;
-    await using world = await stackForTests();
+    await using world = await startTestStack();
     await using folder = await tempDir('export');
     await cp(tree, folder.path, { recursive: true });
     const minions = Array.from({ length: count }, (_, i) => [
@@ -28,7 +28,7 @@ export const saltExport: Figure = {
     });
     const startedMs = performance.now();
     await master.exportPillars();
-    const ours = spreadOf([(performance.now() - startedMs) / 1000]);
+    const ours = computeSpread([(performance.now() - startedMs) / 1000]);
     return [{ what: `move ${count} minions from Salt`, unit: 's', better: 'lower', ours }];
   },
 };

@@ -1,10 +1,10 @@
-import { type Figure, type Row, rowsOrNone } from '../figure.ts';
+import { type BenchFigure, type BenchRow, tryMeasure } from '../figure.ts';
 import { measureDelivery } from '../scale/delivery.ts';
 import { measureBusyHooks, measureWaitingHooks } from '../scale/event-hooks.ts';
 import { measureKms, measureMerges, measureReads, measureWrites } from '../scale/requests.ts';
-import { auditFile } from './audit-file.ts';
+import { auditFileFigure } from './audit-file.ts';
 
-const MEASUREMENTS: Readonly<Record<string, Figure['measure']>> = {
+const MEASUREMENTS: Readonly<Record<string, BenchFigure['measure']>> = {
   merges: measureMerges,
   'API reads': measureReads,
   'API writes': measureWrites,
@@ -12,17 +12,17 @@ const MEASUREMENTS: Readonly<Record<string, Figure['measure']>> = {
   'event delivery': measureDelivery,
   'event hooks': measureBusyHooks,
   'event hooks that wait': measureWaitingHooks,
-  'one audit-sink': auditFile.measure,
+  'one audit-sink': auditFileFigure.measure,
 };
 
 /** Shows that work divides among instances. It says nothing about how fast a larger machine is. */
-export const scale: Figure = {
+export const scaleFigure: BenchFigure = {
   name: 'scale',
   about: '1, 2 and 4 instances of a service, each limited to a tenth of a core; needs root',
   async measure(options) {
-    const rows: Row[] = [];
+    const rows: BenchRow[] = [];
     for (const [name, measure] of Object.entries(MEASUREMENTS))
-      rows.push(...(await rowsOrNone(name, options, () => measure(options))));
+      rows.push(...(await tryMeasure(name, options, () => measure(options))));
     return rows;
   },
 };

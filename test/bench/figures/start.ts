@@ -8,9 +8,9 @@ import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { startAsUser } from '../../newcomer/start-as-user.ts';
 import { tempDir } from '../../support/temp.ts';
 import { installRelease, RELEASES } from '../../upgrade/release.ts';
-import { against, type Figure, type Row } from '../figure.ts';
-import { interleave, spreadOf } from '../measure.ts';
-import { processorUs } from '../parts/processor.ts';
+import { type BenchFigure, type BenchRow, withRatioGoal } from '../figure.ts';
+import { computeSpread, interleaveTrials } from '../measure.ts';
+import { readProcessCpuUs } from '../parts/processor.ts';
 
 const IDLE_MS = 10_000;
 /** V8 keeps compiling and collecting garbage for a while after startup. */
@@ -22,7 +22,7 @@ const COMMANDS = 10;
 const BASELINE_LABEL = `\`npm start\` of commit ${RELEASES['0.2']}`;
 
 /** Measures the installed package: its startup time, its memory and CPU time while idle, and one CLI command. */
-export const start: Figure = {
+export const startFigure: BenchFigure = {
   name: 'start',
   about:
     'warm start time and idle memory compared with release 0.2, idle CPU time with 0.4, and one command compared with bare Node.js',
@@ -35,7 +35,7 @@ export const start: Figure = {
     writeRelease(path.join(currentDir.path, 'package'));
     const program = path.join(currentDir.path, 'package', 'scripts', 'colonnade.mjs');
     const earlierProgram = path.join(await installRelease(RELEASES['0.2']), 'scripts', 'run.mjs');
-    const starts = await interleave(repeats, {
+    const starts = await interleaveTrials(repeats, {
       ours: () => measureStart(program, currentDir.path),
       earlier: () => measureStart(earlierProgram, earlierDir.path),
     });
@@ -44,14 +44,14 @@ export const start: Figure = {
       COLONNADE_URL: installation.url,
       COLONNADE_TOKEN_FILE: path.join(currentDir.path, '.colonnade/data/secrets/admin-token'),
     };
-    const commands = await interleave(repeats, {
+    const commands = await interleaveTrials(repeats, {
       ours: () => measureCommand([program, 'whoami'], env),
       bare: () =>
         measureCommand(['-e', `fetch('${installation.url}/healthz').then((answer) => answer.text())`], env),
     });
     const buildRow = (what: string, unit: string) => ({ what, unit, better: 'lower' }) as const;
     return [
-      against(
+      withRatioGoal(
         {
           ...buildRow('a warm start, until ready', 'ms'),
           ours: starts.ours.ms,
@@ -60,7 +60,7 @@ export const start: Figure = {
         },
         { atMost: 0.33 },
       ),
-      against(
+      withRatioGoal(
         {
           ...buildRow('memory of the idle services', 'MiB'),
           ours: starts.ours.mib,
@@ -70,7 +70,7 @@ export const start: Figure = {
         { atMost: 0.5 },
       ),
       await measureIdle(installation.pid),
-      against(
+      withRatioGoal(
         {
           ...buildRow('`colonnade whoami`', 'ms'),
           ours: commands.ours.ms,
@@ -94,17 +94,17 @@ async function measureStart(program: string, dir: string) {
 }
 
 /** Both releases sit idle during the same minute, so that the machine's other load affects them equally. */
-async function measureIdle(currentPid: number): Promise<Row> {
+async function measureIdle(currentPid: number): Promise<BenchRow> {
   await using dir = await tempDir('start');
   const program = path.join(await installRelease(RELEASES['0.4']), 'scripts', 'colonnade.mjs');
   await using earlier = await startAsUser(program, dir.path, []);
   await sleep(SETTLE_MS);
   const measureCpuPercent = async (rootPid: number) => {
     const pids = [rootPid, ...listDescendants(rootPid).map(([pid]) => Number(pid))];
-    const readCpuUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+    const readCpuUs = () => pids.reduce((sum, pid) => sum + readProcessCpuUs(pid), 0);
     const beforeUs = readCpuUs();
     await sleep(IDLE_CPU_MS);
-    return spreadOf([(100 * (readCpuUs() - beforeUs)) / (1000 * IDLE_CPU_MS)]);
+    return computeSpread([(100 * (readCpuUs() - beforeUs)) / (1000 * IDLE_CPU_MS)]);
   };
   const [percent, floor] = await Promise.all([measureCpuPercent(currentPid), measureCpuPercent(earlier.pid)]);
   return {

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { openEstateStore, parsePlace } from '@colonnade/estate-store';
+import { openEstateStore, parseEstateLocation } from '@colonnade/estate-store';
 import { measureCosts, STORM } from '../capacity/costs.ts';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { type MergeFloor, startMergeFloor } from '../floor/merge-floor.ts';
-import { spreadOf } from '../measure.ts';
-import { type AskingMaster, askAll } from '../parts/ask-all.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { type MergeBaseline, startMergeBaseline } from '../floor/merge-floor.ts';
+import { computeSpread } from '../measure.ts';
+import { requestAllPillars, type SimulatedMaster } from '../parts/ask-all.ts';
 import { fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
-import { residentMiB } from '../parts/memory.ts';
+import { readResidentMiB } from '../parts/memory.ts';
 
 const { masters: MASTERS, workers: WORKERS, minions: MINIONS } = STORM;
 const BATCH = 500;
@@ -18,7 +18,7 @@ const COLD_REASON =
   'even a warm storm takes about that long. During the first one, V8 is still compiling in every process, and each minion must be read from the store';
 
 /** Every minion in the estate requests its pillar at once, as after a power outage. */
-export const storm: Figure = {
+export const stormFigure: BenchFigure = {
   name: 'storm',
   about: 'a highstate storm: 50 masters × 5 workers, 10,000 minions, with one merger and with two',
   async measure(options) {
@@ -26,9 +26,9 @@ export const storm: Figure = {
   },
 };
 
-async function measureStorms(mergers: number, { repeats, report }: BenchOptions): Promise<Row[]> {
+async function measureStorms(mergers: number, { repeats, report }: BenchOptions): Promise<BenchRow[]> {
   await using bench = await startBenchStack('sqlite', mergers);
-  const masters: AskingMaster[] = [];
+  const masters: SimulatedMaster[] = [];
   for (let masterIndex = 0; masterIndex < MASTERS; masterIndex++) {
     const id = `m${masterIndex}`;
     const credentials = await bench.addMaster(id);
@@ -38,16 +38,19 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
   }
   await fillBenchEstate(bench.api, 'm0');
   await putMinions(bench.place, masters);
-  await using baseline = await startMergeFloor(REPLY_BYTES);
+  await using baseline = await startMergeBaseline(REPLY_BYTES);
   const readMergerMemory = async () =>
-    (await Promise.all(bench.stack.mergers.map(({ pid }) => residentMiB(pid)))).reduce((a, b) => a + b, 0);
+    (await Promise.all(bench.stack.mergers.map(({ pid }) => readResidentMiB(pid)))).reduce(
+      (a, b) => a + b,
+      0,
+    );
   const [times, baselineTimes, memory]: number[][] = [[], [], []];
-  const costs: Row[] = [];
+  const costs: BenchRow[] = [];
   let cold = { tookS: 0, floorS: 0 };
   for (let round = 0; round <= repeats; round++) {
     const finish =
       mergers === 1 && round < 2 ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm') : undefined;
-    const tookS = await askAll(masters);
+    const tookS = await requestAllPillars(masters);
     if (finish) costs.push(...(await finish(tookS)));
     const floorS = await timeBaselineStorm(baseline);
     await delay(SETTLE_MS);
@@ -65,34 +68,34 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
   // Skip the warm-up round, which fills the caches and the heap.
   const memorySamples = memory?.slice(1) ?? [];
   const [first = 0] = memorySamples;
-  const after = spreadOf(memorySamples);
+  const after = computeSpread(memorySamples);
   const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}`;
   const row = {
     unit: 's',
     better: 'lower',
-    floor: spreadOf(baselineTimes ?? []),
+    floor: computeSpread(baselineTimes ?? []),
     floorIs: 'the same number of requests to the two baseline processes of `merge`, 250 at once',
     reason: REASON,
   } as const;
   const coldRow = {
     ...row,
     what: `${what}, empty caches`,
-    ours: spreadOf([cold.tookS]),
+    ours: computeSpread([cold.tookS]),
     reason: COLD_REASON,
     note: `the first storm after startup; the baseline's first storm took ${cold.floorS.toFixed(1)} s`,
   };
   return [
-    against(
-      { ...row, what, ours: spreadOf(times ?? []), note: 'every minion got its own pillar' },
+    withRatioGoal(
+      { ...row, what, ours: computeSpread(times ?? []), note: 'every minion got its own pillar' },
       { atMost: 1.5 },
     ),
-    ...(mergers === 1 ? [against(coldRow, { atMost: 2.6 })] : []),
+    ...(mergers === 1 ? [withRatioGoal(coldRow, { atMost: 2.6 })] : []),
     {
       what: `${what}: memory afterwards`,
       unit: 'MiB',
       better: 'lower',
       ours: after,
-      floor: spreadOf([first]),
+      floor: computeSpread([first]),
       floorIs: 'memory after the first storm',
       goal: { text: 'flat: ≤ 1.2 ×', met: after.max <= 1.2 * first },
     },
@@ -104,8 +107,8 @@ async function measureStorms(mergers: number, { repeats, report }: BenchOptions)
  * Writes directly to the store, because registration is not being measured. Each minion gets a unique pillar, so that a
  * wrong reply can be detected.
  */
-async function putMinions(storeLocation: string, masters: readonly AskingMaster[]): Promise<void> {
-  await using store = await openEstateStore(parsePlace(storeLocation));
+async function putMinions(storeLocation: string, masters: readonly SimulatedMaster[]): Promise<void> {
+  await using store = await openEstateStore(parseEstateLocation(storeLocation));
   const write = (mutations: Parameters<typeof store.write>[0]['mutations']) =>
     store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });
   for (const { id: master, minions } of masters) {
@@ -136,7 +139,7 @@ async function putMinions(storeLocation: string, masters: readonly AskingMaster[
   }
 }
 
-async function timeBaselineStorm(baseline: MergeFloor): Promise<number> {
+async function timeBaselineStorm(baseline: MergeBaseline): Promise<number> {
   const startedMs = performance.now();
   let remaining = MINIONS;
   await Promise.all(

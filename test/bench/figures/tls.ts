@@ -3,21 +3,21 @@ import { runInNewContext } from 'node:vm';
 import {
   createKubeClient,
   type KubeClient,
+  type KubeSecret,
   MERGE_PATCH,
-  type Secret,
   secretPath,
 } from '../../../services/tls-rotator/src/kube/client.ts';
 import { createSecretSync } from '../../../services/tls-rotator/src/secrets/sync.ts';
 import {
   type TargetData,
   type TargetView,
-  viewOf,
+  toTargetView,
 } from '../../../services/tls-rotator/src/secrets/write-target.ts';
 import { writeKubeconfig } from '../../../services/tls-rotator/test/support.ts';
 import { startKube } from '../../support/kube.ts';
 import { tempDir } from '../../support/temp.ts';
-import { against, type Figure } from '../figure.ts';
-import { interleave, spreadOf } from '../measure.ts';
+import { type BenchFigure, withRatioGoal } from '../figure.ts';
+import { computeSpread, interleaveTrials } from '../measure.ts';
 
 const NAMESPACES = 1000;
 const WRITERS = 16;
@@ -25,7 +25,7 @@ const IDLE_PASSES = 100;
 const SECRET = 'ingress-tls';
 
 /** Measures tls-rotator's overhead in a pass over many namespaces, beyond the unavoidable requests. */
-export const tls: Figure = {
+export const tlsFigure: BenchFigure = {
   name: 'tls',
   about:
     '1,000 Secrets updated with a new certificate, compared with a bare loop of the same PATCHes; also idle passes',
@@ -41,7 +41,7 @@ export const tls: Figure = {
     const relist = () => refreshViews(client, views);
     const trial = createTrial(client, names, views);
     let round = 0;
-    const results = await interleave(repeats, {
+    const results = await interleaveTrials(repeats, {
       ours: async () => {
         await relist();
         round += 1;
@@ -57,7 +57,7 @@ export const tls: Figure = {
     const idle = await measureIdlePasses(trial, buildTargetData(round));
     const common = { unit: 'ms', better: 'lower' } as const;
     return [
-      against(
+      withRatioGoal(
         {
           what: '1,000 Secrets written',
           ...common,
@@ -67,12 +67,12 @@ export const tls: Figure = {
         },
         { atMost: 1.5 },
       ),
-      { what: '1,000 Secrets, nothing to write', ...common, ours: spreadOf(idle.ms) },
+      { what: '1,000 Secrets, nothing to write', ...common, ours: computeSpread(idle.ms) },
       {
         what: `growth over ${IDLE_PASSES} such passes`,
         unit: 'MB',
         better: 'lower',
-        ours: spreadOf([idle.growthMb]),
+        ours: computeSpread([idle.growthMb]),
         goal: { text: '≤ 5 MB', met: idle.growthMb <= 5 },
       },
     ];
@@ -122,7 +122,7 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
         selection: { targets: names, terminating: [], absent: [] },
         targets: {
           get: (namespace) => views.get(namespace),
-          note: (secret) => void views.set(secret.metadata.namespace ?? '', viewOf(secret)),
+          note: (secret) => void views.set(secret.metadata.namespace ?? '', toTargetView(secret)),
         },
       });
       if (counts.updated + counts.unchanged !== names.length) throw new Error(JSON.stringify(counts));
@@ -163,8 +163,10 @@ function measureHeapMb(): number {
 
 async function refreshViews(client: KubeClient, views: Map<string, TargetView>): Promise<void> {
   const query = { fieldSelector: `metadata.name=${SECRET}` };
-  const { items } = await client.request<{ items: readonly Secret[] }>('GET', '/api/v1/secrets', { query });
-  for (const secret of items) views.set(secret.metadata.namespace ?? '', viewOf(secret));
+  const { items } = await client.request<{ items: readonly KubeSecret[] }>('GET', '/api/v1/secrets', {
+    query,
+  });
+  for (const secret of items) views.set(secret.metadata.namespace ?? '', toTargetView(secret));
 }
 
 async function forEachConcurrently(

@@ -3,15 +3,15 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { natsForTests } from '../../support/servers.ts';
-import { writeEstate } from '../../support/stack.ts';
+import { startTestNats } from '../../support/servers.ts';
+import { createEstateWriter } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
-import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { drive, interleave, type Spread } from '../measure.ts';
+import { type BenchFigure, type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { interleaveTrials, runLoad, type Spread } from '../measure.ts';
 import { type BenchStack, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../parts/bench-stack.ts';
 import { fillHistory, OLD_VERSIONS } from '../parts/fill-history.ts';
 import { startOpenBao } from '../parts/openbao.ts';
-import { withProcessorTime } from '../parts/processor.ts';
+import { withCpuTime } from '../parts/processor.ts';
 
 const BASELINE_LABEL = 'one bare SQLite transaction (WAL, FULL) and one bare JetStream publish, synced';
 const BAO_LABEL = "OpenBao's KV version 2, with Raft and a file audit";
@@ -26,7 +26,7 @@ const WARM_UP_MS = 10_000;
  * Times writes over HTTP until everything is acknowledged: the version, the outbox row, the event and the audit
  * records.
  */
-export const writes: Figure = {
+export const writesFigure: BenchFigure = {
   name: 'writes',
   about:
     'pillars created over HTTP, compared with a bare transaction and publish; secrets, compared with OpenBao',
@@ -36,7 +36,7 @@ export const writes: Figure = {
     await fillBenchEstate(bench.api, 'm1');
     await fillHistory(bench.place, OLD_VERSIONS);
     // It has no members, because no minion could receive this many pillars.
-    await writeEstate(bench.api).collection('vault');
+    await createEstateWriter(bench.api).collection('vault');
     const secrets = await measureSecrets(bench, options);
     return [...(await measurePlain(bench, options)), ...secrets];
   },
@@ -53,15 +53,14 @@ function createPillar({ api }: BenchStack, isSecret: boolean): Promise<unknown> 
   });
 }
 
-async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
+async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<BenchRow[]> {
   await using baseline = await startWriteBaseline();
-  const rows: Row[] = [];
+  const rows: BenchRow[] = [];
   for (const concurrency of CONCURRENCIES) {
     const load = { concurrency, ms: trialMs };
-    const results = await interleave(repeats, {
-      ours: () =>
-        withProcessorTime(getProcessIds(bench), () => drive(load, () => createPillar(bench, false))),
-      floor: () => withProcessorTime({}, () => drive(load, baseline.write)),
+    const results = await interleaveTrials(repeats, {
+      ours: () => withCpuTime(getProcessIds(bench), () => runLoad(load, () => createPillar(bench, false))),
+      floor: () => withCpuTime({}, () => runLoad(load, baseline.write)),
     });
     rows.push({
       what: `writes over HTTP, ${concurrency} at once`,
@@ -75,23 +74,23 @@ async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOption
   return rows;
 }
 
-async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
+async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<BenchRow[]> {
   await using bao = await startOpenBao('raft');
   const pids = getProcessIds(bench);
   const baoPids: Record<string, number> = { OpenBao: bao.pid, client: process.pid };
   const writeToColonnade = () => createPillar(bench, true);
   const writeToOpenBao = () => bao.call(`secret/data/p_${randomUUID()}`, { data: { value: VALUE } });
-  await drive({ concurrency: MAX_CONCURRENCY, ms: WARM_UP_MS }, writeToColonnade);
-  const rows: Row[] = [];
+  await runLoad({ concurrency: MAX_CONCURRENCY, ms: WARM_UP_MS }, writeToColonnade);
+  const rows: BenchRow[] = [];
   for (const concurrency of CONCURRENCIES) {
     const load = { concurrency, ms: trialMs };
-    const { ours, theirs } = await interleave(repeats, {
-      ours: () => withProcessorTime(pids, () => drive(load, writeToColonnade)),
-      theirs: () => withProcessorTime(baoPids, () => drive(load, writeToOpenBao)),
+    const { ours, theirs } = await interleaveTrials(repeats, {
+      ours: () => withCpuTime(pids, () => runLoad(load, writeToColonnade)),
+      theirs: () => withCpuTime(baoPids, () => runLoad(load, writeToOpenBao)),
     });
     const what = `secrets written over HTTP, ${concurrency} at once`;
     const rates = { ours: ours.perSecond as Spread, floor: theirs.perSecond as Spread, floorIs: BAO_LABEL };
-    rows.push(against({ what, unit: '/s', better: 'higher', ...rates }, GOAL), {
+    rows.push(withRatioGoal({ what, unit: '/s', better: 'higher', ...rates }, GOAL), {
       what: `${what}, processor time`,
       unit: 'µs',
       better: 'lower',
@@ -120,7 +119,7 @@ function getProcessIds({ stack }: BenchStack): Record<string, number> {
 async function startWriteBaseline() {
   const resources = new AsyncDisposableStack();
   const dir = resources.use(await tempDir('floor')).path;
-  const nats = resources.use(await natsForTests({ configText: 'jetstream { sync_interval: always }\n' }));
+  const nats = resources.use(await startTestNats({ configText: 'jetstream { sync_interval: always }\n' }));
   const connection = await connect({ servers: nats.url });
   resources.defer(() => connection.close());
   await (await jetstreamManager(connection)).streams.add({ name: 'FLOOR', subjects: ['floor'] });

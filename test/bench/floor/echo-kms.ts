@@ -1,9 +1,9 @@
 // One half of the merge baseline: takes requests over plain NATS and decrypts their envelopes with node:crypto.
 import process from 'node:process';
 import { connect } from '@nats-io/transport-node';
-import { type Envelope, kekOf, openEnvelope } from './envelope.ts';
+import { decryptEnvelope, type Envelope, parseKek } from './envelope.ts';
 
-const kek = kekOf(process.env.FLOOR_KEK ?? '');
+const kek = parseKek(process.env.FLOOR_KEK ?? '');
 const nats = await connect({ servers: process.env.FLOOR_NATS ?? '' });
 const isRecorded = process.env.FLOOR_RECORDED === 'true';
 const record = Buffer.alloc(750, 'x');
@@ -14,7 +14,7 @@ if (isRecorded) {
 nats.subscribe('floor.open', {
   callback: (_, message) => {
     const envelopes = message.json<Envelope[]>();
-    const plaintexts = envelopes.map((envelope) => openEnvelope(kek, envelope).toString('utf8'));
+    const plaintexts = envelopes.map((envelope) => decryptEnvelope(kek, envelope).toString('utf8'));
     const respond = () => message.respond(JSON.stringify(plaintexts));
     if (isRecorded) void nats.request('floor.record', record, { timeout: 10_000 }).then(respond);
     else respond();

@@ -5,11 +5,11 @@ export type Envelope = { aad: string; nonce: string; ct: string; wrapNonce: stri
 
 const TAG = { authTagLength: 16 };
 
-export function kekOf(base64: string): KeyObject {
+export function parseKek(base64: string): KeyObject {
   return createSecretKey(Buffer.from(base64, 'base64'));
 }
 
-export function makeEnvelope(kek: KeyObject, aad: string, plaintext: string): Envelope {
+export function encryptEnvelope(kek: KeyObject, aad: string, plaintext: string): Envelope {
   const dek = randomBytes(32);
   const [nonce, wrapNonce] = [randomBytes(12), randomBytes(12)];
   return {
@@ -22,7 +22,7 @@ export function makeEnvelope(kek: KeyObject, aad: string, plaintext: string): En
 }
 
 /** Performs two AES-256-GCM operations with `KeyObject`s, and nothing else. */
-export function openEnvelope(kek: KeyObject, { aad, nonce, ct, wrapNonce, wrapped }: Envelope): Buffer {
+export function decryptEnvelope(kek: KeyObject, { aad, nonce, ct, wrapNonce, wrapped }: Envelope): Buffer {
   const dek = createSecretKey(decrypt(kek, wrapNonce, aad, wrapped));
   return decrypt(dek, nonce, aad, ct);
 }

@@ -1,13 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { type Child, startChild, waitReady } from '@colonnade/embedded/servers';
+import { type Child, startChild, waitUntilReady } from '@colonnade/embedded/servers';
 import { Redis } from 'ioredis';
-import { natsForTests, redisForTests } from '../../support/servers.ts';
+import { startTestNats, startTestRedis } from '../../support/servers.ts';
 import { tempDir } from '../../support/temp.ts';
-import { kekOf, makeEnvelope } from './envelope.ts';
+import { encryptEnvelope, parseKek } from './envelope.ts';
 
-export type MergeFloor = AsyncDisposable & { ask(): Promise<void>; pids: Readonly<Record<string, number>> };
+export type MergeBaseline = AsyncDisposable & {
+  ask(): Promise<void>;
+  pids: Readonly<Record<string, number>>;
+};
 
 /** The size of a real bridge request, including its token. */
 const REQUEST_BYTES = 900;
@@ -19,24 +22,24 @@ const SECRETS = 5;
  * @param recorded makes each request also wait for one synced publish, the minimum cost of an audit record
  * @param mongoUrl makes each request also wait for a linearizable read from this replica set
  */
-export async function startMergeFloor(
+export async function startMergeBaseline(
   replyBytes: number,
   { recorded = false, mongoUrl }: { recorded?: boolean; mongoUrl?: string | undefined } = {},
-): Promise<MergeFloor> {
+): Promise<MergeBaseline> {
   const resources = new AsyncDisposableStack();
   try {
     const dir = resources.use(await tempDir('floor')).path;
     const nats = resources.use(
-      await natsForTests({
+      await startTestNats({
         configText: `max_payload: 4194304\n${recorded ? 'jetstream { sync_interval: always }\n' : ''}`,
       }),
     );
-    const redis = resources.use(await redisForTests());
+    const redis = resources.use(await startTestRedis());
     const redisUrl = `redis://${redis.adminUser}:${redis.adminPassword}@${redis.host}:${redis.port}`;
     const kekText = randomBytes(32).toString('base64');
-    const kek = kekOf(kekText);
+    const kek = parseKek(kekText);
     const envelopes = Array.from({ length: SECRETS }, (_, i) =>
-      makeEnvelope(kek, `aad-${i}`, `"secret number ${i}"`),
+      encryptEnvelope(kek, `aad-${i}`, `"secret number ${i}"`),
     );
     const env = {
       FLOOR_NATS: nats.url,
@@ -82,7 +85,7 @@ async function startEchoProcess(dir: string, name: string, env: Record<string, s
     logFile,
     env: { PATH: process.env.PATH ?? '', ...env },
   });
-  await waitReady(name, child, logFile, async () =>
+  await waitUntilReady(name, child, logFile, async () =>
     (await readFile(logFile, 'utf8')).includes('ready') ? true : undefined,
   );
   return child;

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 const LOST_AFTER_MS = 60_000;
 
 /** Matches events that arrive with the calls that sent them. */
-export type Arrivals = {
+export type ArrivalTracker = {
   note(id: string): void;
   /**
    * Publishes an event with a new ID, and waits for it.
@@ -12,7 +12,7 @@ export type Arrivals = {
   roundTrip(publish: (id: string) => Promise<unknown>): Promise<void>;
 };
 
-export function watchArrivals(): Arrivals {
+export function createArrivalTracker(): ArrivalTracker {
   const waiting = new Map<string, () => void>();
   return {
     note: (id) => waiting.get(id)?.(),

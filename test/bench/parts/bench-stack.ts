@@ -3,20 +3,20 @@ import { type Bus, connectBus } from '@colonnade/bus';
 import type { BusUser } from '@colonnade/contracts';
 import {
   type ApiClient,
-  admitMaster,
   type BridgeClient,
   type BridgeClientOptions,
   connectBridge,
   createApiClient,
+  createMasterRedisUser,
   type MasterCredentials,
   registerMaster,
   type Stack,
   startStack,
 } from '@colonnade/embedded';
 import { fromPlain } from '@colonnade/value';
-import { nameDatabase } from '../../support/mongo.ts';
+import { generateDatabaseName } from '../../support/mongo.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
-import { writeEstate } from '../../support/stack.ts';
+import { createEstateWriter } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
 
 export type BenchStore = 'sqlite' | 'mongo';
@@ -57,7 +57,9 @@ export async function startBenchStack(
       store === 'mongo' ? resources.use(await startReplicaSet({ cacheGib: MONGO_CACHE_GIB })) : undefined;
     const [hosts, options = ''] = mongo?.url.split('/?') ?? [];
     const env: Record<string, string> =
-      mongo === undefined ? {} : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${nameDatabase()}?${options}` };
+      mongo === undefined
+        ? {}
+        : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${generateDatabaseName()}?${options}` };
     // Lift the per-master rate limit, because a single master generates all of the load here.
     env.KMS_OPENS_PER_SECOND = '1000000';
     Object.assign(env, extraEnv);
@@ -80,7 +82,7 @@ export async function startBenchStack(
       api,
       async addMaster(id) {
         const credentials = await registerMaster(api, id, []);
-        await admitMaster(stack.redis, credentials);
+        await createMasterRedisUser(stack.redis, credentials);
         return credentials;
       },
       connect: (credentials, sharedReader = false) => connect(credentials, { sharedReader }),
@@ -120,7 +122,7 @@ export const BENCH_MINION = 'web-1.example';
  * Requests one merge over the bridge.
  * @throws if it fails, because timing failed merges would be meaningless
  */
-export async function askForPillar(bridge: BridgeClient, minionId = BENCH_MINION) {
+export async function requestPillar(bridge: BridgeClient, minionId = BENCH_MINION) {
   const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
   if (!reply.ok) throw new Error(`${minionId}: ${reply.error.message}`);
   return reply;
@@ -132,14 +134,14 @@ const WARM_UP_CONCURRENCY = 32;
  * Requests `count` merges, cycling through the minions, so that V8 optimizes the code as it would in a long-running
  * service.
  */
-export async function warmMerges(
+export async function warmUpMerges(
   bridge: BridgeClient,
   count: number,
   minions: readonly string[] = [BENCH_MINION],
 ): Promise<void> {
   let remaining = count;
   const runWorker = async () => {
-    while (remaining-- > 0) await askForPillar(bridge, minions[remaining % minions.length]);
+    while (remaining-- > 0) await requestPillar(bridge, minions[remaining % minions.length]);
   };
   await Promise.all(Array.from({ length: WARM_UP_CONCURRENCY }, runWorker));
 }
@@ -153,7 +155,7 @@ const PLAIN_BYTES = 150;
  * schema, because an estate without them skips work in every merge and write.
  */
 export async function fillBenchEstate(api: ApiClient, master: string): Promise<void> {
-  const write = writeEstate(api);
+  const write = createEstateWriter(api);
   const tree = ['site', 'rack', 'role'];
   for (const [i, id] of tree.entries()) await write.collection(id, tree[i - 1]);
   await api.call(

@@ -3,15 +3,15 @@ import { type IncomingMessage, request } from 'node:http';
 import type { Stack } from '@colonnade/embedded';
 import { AckPolicy, jetstream, jetstreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
-import { type Host, outsideOf } from '../../events/world.ts';
-import { natsForTests } from '../../support/servers.ts';
-import { stackForTests, type TestStack } from '../../support/stack.ts';
-import { watchArrivals } from './arrivals.ts';
+import { createExchangeTestClient, type EnrolledHost } from '../../events/world.ts';
+import { startTestNats } from '../../support/servers.ts';
+import { startTestStack, type TestStack } from '../../support/stack.ts';
+import { createArrivalTracker } from './arrivals.ts';
 
 /** Publishes an event from the service whose turn it is, and waits until its subscriber has it. */
-export type Send = (index: number) => Promise<void>;
+export type SendEvent = (index: number) => Promise<void>;
 
-export const NO_RATE_LIMIT = { EVENTS_PER_MINUTE: '100000000' };
+export const NO_EVENT_RATE_LIMIT = { EVENTS_PER_MINUTE: '100000000' };
 const ORDER_TYPE = {
   type: 'order.placed',
   schema: { type: 'object', required: ['total'], properties: { total: { type: 'integer' } } },
@@ -24,23 +24,23 @@ const buildServiceNames = (count: number): string[] =>
 
 /** Starts an installation with an exchange and the default durability. */
 export function startEventStack(env: Readonly<Record<string, string>> = {}): Promise<TestStack> {
-  return stackForTests({ exchangePort: 0, syncAlways: true, env });
+  return startTestStack({ exchangePort: 0, syncAlways: true, env });
 }
 
 /** Registers services whose events have a schema. Each subscribes to the events of the one before it. */
-export async function registerRing(stack: Stack, count: number): Promise<Host[]> {
+export async function registerServiceRing(stack: Stack, count: number): Promise<EnrolledHost[]> {
   const names = buildServiceNames(count);
-  const hosts: Host[] = [];
+  const hosts: EnrolledHost[] = [];
   for (const [index, name] of names.entries()) {
     const subscription = { events: [`${names.at(index - 1)}:*`] };
-    hosts.push(await outsideOf(stack).register(name, { types: [ORDER_TYPE], subscription }));
+    hosts.push(await createExchangeTestClient(stack).register(name, { types: [ORDER_TYPE], subscription }));
   }
   return hosts;
 }
 
 /** Starts a NATS server that has a work queue for each service, with the same names and sync setting as ours. */
 export async function startBareQueues(resources: AsyncDisposableStack, count: number): Promise<NatsUser[]> {
-  const server = resources.use(await natsForTests({ configText: 'jetstream { sync_interval: always }' }));
+  const server = resources.use(await startTestNats({ configText: 'jetstream { sync_interval: always }' }));
   const login = () => connect({ servers: server.url, noAsyncTraces: true });
   const manager = await jetstreamManager(resources.adopt(await login(), (connection) => connection.close()));
   for (const id of buildServiceNames(count)) {
@@ -58,11 +58,11 @@ export async function startBareQueues(resources: AsyncDisposableStack, count: nu
 type NatsUser = { id: string; login(): Promise<NatsConnection> };
 
 /** Gives each service its own connection, on which it publishes, receives and acknowledges. */
-export async function overNats(
+export async function createNatsSender(
   resources: AsyncDisposableStack,
   services: readonly NatsUser[],
-): Promise<Send> {
-  const arrivals = watchArrivals();
+): Promise<SendEvent> {
+  const arrivals = createArrivalTracker();
   const publishers: ((id: string) => Promise<unknown>)[] = [];
   for (const service of services) {
     const client = jetstream(
@@ -85,15 +85,15 @@ export async function overNats(
 }
 
 /** Each service publishes one event per request, and keeps one poll open. */
-export function overHttp(resources: AsyncDisposableStack, hosts: readonly Host[]): Send {
-  const arrivals = watchArrivals();
+export function createHttpSender(resources: AsyncDisposableStack, hosts: readonly EnrolledHost[]): SendEvent {
+  const arrivals = createArrivalTracker();
   let isStopping = false;
-  const receive = async (host: Host) => {
+  const receive = async (host: EnrolledHost) => {
     while (!isStopping) {
-      const { items } = await post(host, '/events/next', { limit: 100, wait_s: 5 });
+      const { items } = await postAsHost(host, '/events/next', { limit: 100, wait_s: 5 });
       for (const { event } of items) arrivals.note(event.id);
       if (items.length > 0)
-        await post(host, '/events/ack', { receipts: items.map(({ receipt }) => receipt) });
+        await postAsHost(host, '/events/ack', { receipts: items.map(({ receipt }) => receipt) });
     }
   };
   const receiving = Promise.all(hosts.map(receive));
@@ -102,7 +102,9 @@ export function overHttp(resources: AsyncDisposableStack, hosts: readonly Host[]
     await receiving;
   });
   return (index) =>
-    arrivals.roundTrip((id) => post(hosts[index % hosts.length] as Host, '/events', buildOrderEvent(id)));
+    arrivals.roundTrip((id) =>
+      postAsHost(hosts[index % hosts.length] as EnrolledHost, '/events', buildOrderEvent(id)),
+    );
 }
 
 type PollResponse = { items: { event: { id: string }; receipt: string }[] };
@@ -111,7 +113,11 @@ type PollResponse = { items: { event: { id: string }; receipt: string }[] };
  * Uses `node:http`, because `fetch` would take much of the CPU time that the client shares with the services.
  * @throws if the request is refused
  */
-export async function post({ url, token }: Host, route: string, body: object): Promise<PollResponse> {
+export async function postAsHost(
+  { url, token }: EnrolledHost,
+  route: string,
+  body: object,
+): Promise<PollResponse> {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
   const clientRequest = request(url + route, { method: 'POST', headers }).end(JSON.stringify(body));
   const [response] = (await once(clientRequest, 'response')) as [IncomingMessage];

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { collectionTarget, rootTarget } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import { FILLED_VALUE, openFilled } from './fill.ts';
+import { FILLER_VALUE, openBenchStore } from './fill.ts';
 
 /** Well over a year of 50 writes a day, all in the scopes of one minion. */
 export const OLD_VERSIONS = 25_000;
@@ -13,9 +13,9 @@ const ROUND_MS = 2 * 86_400_000;
  * the history depends on `versions`.
  */
 export async function fillHistory(storeLocation: string, versions: number): Promise<void> {
-  await using store = await openFilled(storeLocation);
+  await using store = await openBenchStore(storeLocation);
   const role = collectionTarget('role', (await store.getCollection('role'))?.owner ?? '');
-  const content = { value: FILLED_VALUE, isSecret: false };
+  const content = { value: FILLER_VALUE, isSecret: false };
   const records = Array.from({ length: PILLARS }, (_, i) => ({
     ...(i % 2 === 0 ? rootTarget : role),
     ...content,

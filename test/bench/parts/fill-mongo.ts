@@ -4,15 +4,15 @@ import { type Collection, MongoClient } from 'mongodb';
 import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
 import { packStoredValue } from '../../../packages/estate-store/src/mongo/stored-value.ts';
 import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
-import { FILLED_VALUE } from './fill.ts';
+import { FILLER_VALUE } from './fill.ts';
 
 const MINION_BATCH_SIZE = 500;
 const NAMES = Array.from({ length: 9 }, (_, i) => `pillar_${i}`);
 /** The number of pillars per minion, including `own`, which holds the minion's ID. */
-export const OWN_PILLARS = NAMES.length + 1;
+export const MONGO_PILLARS_PER_MINION = NAMES.length + 1;
 
 type FilledTable = 'minions' | 'pillars' | 'versions';
-export type FilledMinion = { master: string; id: string; collections: readonly string[] };
+export type FillerMinion = { master: string; id: string; collections: readonly string[] };
 
 /**
  * Adds minions to an estate on MongoDB, each with its own pillars and their first versions. The documents are built by
@@ -20,7 +20,7 @@ export type FilledMinion = { master: string; id: string; collections: readonly s
  */
 export async function fillMongo(
   mongoUrl: string,
-  minions: readonly FilledMinion[],
+  minions: readonly FillerMinion[],
   report: (text: string) => void,
 ): Promise<void> {
   await using client = new MongoClient(mongoUrl);
@@ -36,8 +36,8 @@ export async function fillMongo(
   ];
   const atMs = Date.now();
   const metadata = { createdBy: 'bench', updatedBy: 'bench', createdAtMs: atMs, updatedAtMs: atMs, tick: 1 };
-  const buildPillars = ({ master, id }: FilledMinion) =>
-    [['own', id] as const, ...NAMES.map((name) => [name, FILLED_VALUE] as const)].map(([name, value]) => ({
+  const buildPillars = ({ master, id }: FillerMinion) =>
+    [['own', id] as const, ...NAMES.map((name) => [name, FILLER_VALUE] as const)].map(([name, value]) => ({
       ...minionTarget(id, master),
       ...metadata,
       pid: randomUUID(),
@@ -70,7 +70,7 @@ async function dropIndexes(collection: Collection): Promise<() => Promise<unknow
  * Returns the bytes that the estate's documents and indexes occupy on one member's disk, excluding the oplog and
  * journal.
  */
-export async function diskOfMongo(mongoUrl: string): Promise<number> {
+export async function readMongoDiskBytes(mongoUrl: string): Promise<number> {
   await using client = new MongoClient(mongoUrl);
   await client.db('admin').command({ fsync: 1 });
   return (await client.db().stats()).totalSize;

@@ -1,20 +1,25 @@
 import { randomUUID } from 'node:crypto';
 import { minionEnv } from '@colonnade/contracts';
-import { type EstateStore, type Mutation, openEstateStore, parsePlace } from '@colonnade/estate-store';
+import {
+  type EstateStore,
+  type Mutation,
+  openEstateStore,
+  parseEstateLocation,
+} from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 
 export const PILLARS_PER_MINION = 100;
 const BATCH = 500;
 /** A short value, like most plain values in a typical estate. */
-export const FILLED_VALUE = fromPlain({
+export const FILLER_VALUE = fromPlain({
   port: 8080,
   hosts: ['a.example', 'b.example'],
   text: 'x'.repeat(120),
 });
 
 /** Opens the store for direct writes, because a million pillars would take an hour over HTTP. */
-export function openFilled(storeLocation: string): Promise<EstateStore> {
-  return openEstateStore(parsePlace(storeLocation));
+export function openBenchStore(storeLocation: string): Promise<EstateStore> {
+  return openEstateStore(parseEstateLocation(storeLocation));
 }
 
 /**
@@ -32,7 +37,7 @@ export async function fillPillars(
   let nextReportAt = from + step;
   for (let minion = Math.ceil(from / PILLARS_PER_MINION); minion * PILLARS_PER_MINION < to; minion += BATCH) {
     const end = Math.min(minion + BATCH, Math.ceil(to / PILLARS_PER_MINION));
-    const ids = Array.from({ length: end - minion }, (_, i) => filledMinion(minion + i));
+    const ids = Array.from({ length: end - minion }, (_, i) => getFillerMinionId(minion + i));
     await write(
       store,
       ids.map((id) => putMinion(master, id)),
@@ -50,7 +55,7 @@ export async function fillPillars(
   }
 }
 
-export function filledMinion(index: number): string {
+export function getFillerMinionId(index: number): string {
   return `filled-${index}.example`;
 }
 
@@ -67,14 +72,14 @@ function putMinion(master: string, id: string): Mutation {
 }
 
 function createPillar(master: string, index: number): Mutation {
-  const tgtId = filledMinion(Math.floor(index / PILLARS_PER_MINION));
+  const tgtId = getFillerMinionId(Math.floor(index / PILLARS_PER_MINION));
   const record = {
     pid: randomUUID(),
     tgtType: 'minion' as const,
     tgtId,
     pillarenv: minionEnv(tgtId, master),
     name: `pillar_${index % PILLARS_PER_MINION}`,
-    value: FILLED_VALUE,
+    value: FILLER_VALUE,
     isSecret: false,
   };
   return { kind: 'pillar.create', record };

@@ -14,7 +14,7 @@ import { toDocument } from '../../../packages/estate-store/src/mongo/rows.ts';
 import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { addSchema, type BenchStack, importRecords } from './bench-stack.ts';
-import { openFilled } from './fill.ts';
+import { openBenchStore } from './fill.ts';
 
 export const MASTER = 'salt';
 const MINIONS_PER_ROLE = 12.5;
@@ -24,10 +24,10 @@ const IMPORT_BATCH_SIZE = 10_000;
 const WRITE_BATCH_SIZE = 1000;
 const PASSWORD_TIMEOUT_MS = 900_000;
 
-export type Shape = ReturnType<typeof shapeOf>;
+export type EstateShape = ReturnType<typeof computeEstateShape>;
 
 /** An estate grows by adding roles and sites, so `base`, a role and a minion's pillar are the same at every size. */
-export function shapeOf(minions: number) {
+export function computeEstateShape(minions: number) {
   const roles = minions / MINIONS_PER_ROLE;
   // One site fewer mixes the members of a role over several sites.
   const sites = minions / MINIONS_PER_SITE - 1;
@@ -51,7 +51,7 @@ export function shapeOf(minions: number) {
   return { minions, roles, sites, minion };
 }
 
-export function settingsOf(revision: number) {
+export function buildSettings(revision: number) {
   return {
     port: 8000,
     revision,
@@ -65,12 +65,12 @@ export function settingsOf(revision: number) {
  * passwords. Collections, secrets and outlines are imported, which also grows the audit log. The rest goes straight to
  * the store, which is faster.
  */
-export async function fillGrowingEstate(bench: BenchStack, shape: Shape): Promise<void> {
+export async function fillGrowingEstate(bench: BenchStack, shape: EstateShape): Promise<void> {
   await bench.addMaster(MASTER);
   for (const records of [buildCollectionRecords(shape), buildSecretRecords(shape)])
     for (let offset = 0; offset < records.length; offset += IMPORT_BATCH_SIZE)
       await importRecords(bench.api, records.slice(offset, offset + IMPORT_BATCH_SIZE));
-  await using store = await openFilled(bench.place);
+  await using store = await openBenchStore(bench.place);
   const { owner = '' } = (await store.getCollection('prod')) ?? {};
   await writeEach(store, 1, () => buildPlainPillars(rootTarget, buildNumberedNames('base', 31)));
   await writeEach(store, shape.roles, (index) =>
@@ -103,7 +103,7 @@ function hasPassword(role: number): boolean {
   return role % 20 === 1;
 }
 
-function buildCollectionRecords({ roles, sites }: Shape): object[] {
+function buildCollectionRecords({ roles, sites }: EstateShape): object[] {
   const collection = (id: string, rule: object) => ({ kind: 'collection', id, name: id, rule });
   const createCollectionBuilder = (kind: string, field: string) => (index: number) =>
     collection(`${kind}-${index}`, { field, op: 'eq', value: `${kind}-${index}` });
@@ -114,7 +114,7 @@ function buildCollectionRecords({ roles, sites }: Shape): object[] {
   ];
 }
 
-function buildSecretRecords({ roles, sites }: Shape): object[] {
+function buildSecretRecords({ roles, sites }: EstateShape): object[] {
   const toCollectionPillar = (id: string) => ({ kind: 'pillar', tgt_type: 'collection', collection_id: id });
   const secret = (name: string) => ({ name, value: `the value of ${name}`, is_secret: true });
   const buildOutline = (index: number) => ({
@@ -140,14 +140,14 @@ function buildNumberedNames(prefix: string, count: number): string[] {
 }
 
 function buildPlainPillars(target: ResolvedTarget, names: readonly string[]): ImportChange[] {
-  const value = fromPlain(settingsOf(0));
+  const value = fromPlain(buildSettings(0));
   return names.map((name) => ({
     kind: 'pillar.create',
     record: { pid: randomUUID(), ...target, name, value, isSecret: false },
   }));
 }
 
-function buildMinionChanges({ id, collections: byRule }: ReturnType<Shape['minion']>): ImportChange[] {
+function buildMinionChanges({ id, collections: byRule }: ReturnType<EstateShape['minion']>): ImportChange[] {
   const record = { master: MASTER, id, collections: [], registeredBy: 'bench' };
   return [
     { kind: 'minion.put', expect: 'absent', record, byRule },
@@ -155,12 +155,12 @@ function buildMinionChanges({ id, collections: byRule }: ReturnType<Shape['minio
   ];
 }
 
-function buildInventoryChange({ id, facts }: ReturnType<Shape['minion']>): ImportChange {
+function buildInventoryChange({ id, facts }: ReturnType<EstateShape['minion']>): ImportChange {
   return { kind: 'inventory.put', expect: 'absent', record: { master: MASTER, id, facts: fromPlain(facts) } };
 }
 
 /** Bypasses the store on MongoDB, where it would send four requests for each inventory. */
-async function insertInventories(mongoUrl: string, shape: Shape): Promise<void> {
+async function insertInventories(mongoUrl: string, shape: EstateShape): Promise<void> {
   await using client = new MongoClient(mongoUrl);
   const metadata = { receivedBy: 'bench', receivedAtMs: Date.now(), accepted: true, tick: 1 };
   const documents = range(shape.minions)

@@ -6,11 +6,11 @@ import { promisify } from 'node:util';
 import { LIMITS } from '@colonnade/contracts';
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { programOf } from '../../support/bundles.ts';
+import { getProgramPath } from '../../support/bundles.ts';
 import type { BenchStack } from './bench-stack.ts';
-import { MASTER, type Shape, settingsOf } from './growing-estate.ts';
+import { buildSettings, type EstateShape, MASTER } from './growing-estate.ts';
 
-export type Operation = {
+export type GrowthOperation = {
   what: string;
   /** The records that the job must read more of in a larger estate, if any. */
   needs?: string;
@@ -24,7 +24,10 @@ const IF_EXISTS = { 'if-match': '*' };
 const IF_ABSENT = { 'if-none-match': '*' };
 
 /** Protects the collection `prod`, and returns the operations in the order in which they must run. */
-export async function prepareOperations({ api, stack }: BenchStack, shape: Shape): Promise<Operation[]> {
+export async function prepareOperations(
+  { api, stack }: BenchStack,
+  shape: EstateShape,
+): Promise<GrowthOperation[]> {
   const callApi = async (request: string, body?: object, headers = {}, client: ApiClient = api) => {
     const [method = '', path = ''] = request.split(' ');
     const requestHeaders = { 'colonnade-reason': 'Benchmark', ...headers };
@@ -52,7 +55,11 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
   };
   let revision = 1;
   const write = (pid: string | undefined, headers = {}, query = '') =>
-    callApi(`PUT /pillars/${pid}${query}`, { value: settingsOf(++revision) }, { ...IF_EXISTS, ...headers });
+    callApi(
+      `PUT /pillars/${pid}${query}`,
+      { value: buildSettings(++revision) },
+      { ...IF_EXISTS, ...headers },
+    );
 
   const { token = '' } = await callApi('POST /tokens', { sub: 'lead', roles: ['viewer'] });
   const approver = createApiClient(stack.api.url, token);
@@ -86,7 +93,7 @@ export async function prepareOperations({ api, stack }: BenchStack, shape: Shape
   return [
     {
       what: '`audit find --since`',
-      run: () => promisify(execFile)(process.execPath, [programOf('colonnade'), ...auditFindArgs]),
+      run: () => promisify(execFile)(process.execPath, [getProgramPath('colonnade'), ...auditFindArgs]),
     },
     { what: '`health`, nothing changed', run: health },
     { what: '`health` after a write to one role', prepare: () => write(pids.plain), run: health },

@@ -9,7 +9,7 @@ const BUNDLE_BYTES = 1024 * 1024;
 export const SECRET = 'a password of forty characters, or nearly';
 
 /** Connects to crypto-kms as a merger would, and prepares encrypted values to decrypt. */
-export async function prepareOpening(
+export async function prepareDecryption(
   { stack, addMaster }: BenchStack,
   size: number,
 ): Promise<{ bus: Bus } & Record<'open' | 'openBundled', () => Promise<void>>> {

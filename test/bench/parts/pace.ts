@@ -1,14 +1,14 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { type Load, summarize } from '../measure.ts';
+import { type LoadResult, summarizeLatencies } from '../measure.ts';
 
 /**
  * Starts calls at a steady rate, whether or not earlier ones have finished. Each is timed from when it was due, so a
  * client that falls behind can't hide a delay.
  */
-export async function pace(
+export async function runPacedLoad(
   { perSecond, ms }: { perSecond: number; ms: number },
   work: (index: number) => Promise<unknown>,
-): Promise<Load & { failures: unknown[] }> {
+): Promise<LoadResult & { failures: unknown[] }> {
   const times: number[] = [];
   const failures: unknown[] = [];
   const calls: Promise<unknown>[] = [];
@@ -24,5 +24,5 @@ export async function pace(
     );
   }
   await Promise.all(calls);
-  return { ...summarize(times, startedMs), failures };
+  return { ...summarizeLatencies(times, startedMs), failures };
 }

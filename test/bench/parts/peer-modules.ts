@@ -4,9 +4,9 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { MongoClient } from 'mongodb';
-import { nameDatabase } from '../../support/mongo.ts';
+import { generateDatabaseName } from '../../support/mongo.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
-import { redisForTests } from '../../support/servers.ts';
+import { startTestRedis } from '../../support/servers.ts';
 import { createGpgKey } from './gpg.ts';
 import { startOpenBao } from './openbao.ts';
 
@@ -16,7 +16,7 @@ const SECRETS = 5;
 const SALT_WITH_MONGO = 'salt==3007.17';
 
 /** One of Salt's external pillars, set up and ready to query. */
-export type Peer = {
+export type PeerModule = {
   /** Entries for the master's `ext_pillar` option, which Salt calls in order. */
   entries: readonly object[];
   is: string;
@@ -24,8 +24,8 @@ export type Peer = {
   config?: object;
 };
 
-export type Peers = AsyncDisposable & {
-  peers: Readonly<Record<string, Peer>>;
+export type PeerModules = AsyncDisposable & {
+  peers: Readonly<Record<string, PeerModule>>;
   /** The modules that could not be set up, each with the reason. */
   missing: readonly string[];
 };
@@ -36,20 +36,20 @@ type Setup = (
   dir: string,
   minion: string,
   pillars: Pillars,
-) => Promise<Peer>;
+) => Promise<PeerModule>;
 
 /**
  * Sets up Salt's external pillars with the same data in each: files, a command, Redis, MongoDB and Vault. With GPG,
  * five of the values are encrypted. Any module that cannot be set up is reported and skipped.
  * @param python the interpreter in Salt's virtual environment
  */
-export async function startPeers(
+export async function startPeerModules(
   dir: string,
   minion: string,
   pillars: Pillars,
   python: string,
   report: (text: string) => void,
-): Promise<Peers> {
+): Promise<PeerModules> {
   const resources = new AsyncDisposableStack();
   const setups: Readonly<Record<string, Setup>> = {
     stack: setUpStack,
@@ -59,7 +59,7 @@ export async function startPeers(
     'stack and gpg': setUpGpg,
     vault: setUpVault,
   };
-  const peers: Record<string, Peer> = {};
+  const peers: Record<string, PeerModule> = {};
   const missing: string[] = [];
   for (const [name, setUp] of Object.entries(setups)) {
     try {
@@ -84,7 +84,7 @@ const setUpCommand: Setup = async (_, dir, __, pillars) => {
 };
 
 const setUpRedis: Setup = async (resources, _, minion, pillars) => {
-  const server = resources.use(await redisForTests());
+  const server = resources.use(await startTestRedis());
   const { host, port, adminUser: username, adminPassword: password } = server;
   const redis = new Redis({ host, port, username, password });
   // The module does not support user names, so it connects as the default user.
@@ -104,7 +104,7 @@ async function setUpMongo(
   minion: string,
   pillars: Pillars,
   python: string,
-): Promise<Peer> {
+): Promise<PeerModule> {
   const source = path.join(dir, 'salt-3007');
   const pip = ['-m', 'pip', 'download', '--quiet', '--no-deps', '--no-binary', 'salt'];
   await run(python, [...pip, '-d', source, SALT_WITH_MONGO]);
@@ -116,7 +116,7 @@ async function setUpMongo(
   await writeFile(path.join(dir, 'extmods', 'pillar', 'mongo.py'), stdout);
   const mongo = resources.use(await startReplicaSet({ members: 1 }));
   const client = await MongoClient.connect(mongo.url);
-  const database = nameDatabase();
+  const database = generateDatabaseName();
   await client
     .db(database)
     .collection<{ _id: string }>('pillar')

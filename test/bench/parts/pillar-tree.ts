@@ -79,7 +79,7 @@ firewall:
 `;
 
 /** Returns grains by minion ID, covering every role, site and operating system. */
-export function minionsOfTree(count: number): Record<string, object> {
+export function buildTreeMinions(count: number): Record<string, object> {
   const minions = Array.from({ length: count }, (_, i) => {
     const cycle = Math.floor(i / ROLES.length);
     const [role, site] = [ROLES[i % ROLES.length], SITES[cycle % SITES.length]];

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import type { MasterCredentials, Stack } from '@colonnade/embedded';
 import { ensureVenv, readRequirements } from '../../support/python.ts';
-import { copyLibrary } from '../../support/salt.ts';
+import { copyRedisLibrary } from '../../support/salt.ts';
 
 const run = promisify(execFile);
 const root = path.join(import.meta.dirname, '..', '..', '..');
@@ -52,7 +52,7 @@ export async function setUpSaltMaster(
 ): Promise<SaltMaster> {
   const file = (name: string) => path.join(dir, name);
   await cp(path.join(root, 'infra/salt/colonnade_salt'), file('modules'), { recursive: true });
-  await copyLibrary(file('lib'));
+  await copyRedisLibrary(file('lib'));
   for (const [name, secret] of Object.entries({ password: redisPassword, token, admin: secrets.adminToken }))
     await writeFile(file(name), secret, { mode: 0o600 });
   const config = {

@@ -8,14 +8,14 @@ import { BENCH_MINION } from './bench-stack.ts';
 
 const root = path.join(import.meta.dirname, '..', '..', '..');
 
-export type Form = 'plain' | 'sealed';
+export type BridgeMode = 'plain' | 'sealed';
 
 export type SaltWorkers = AsyncDisposable & {
   /**
    * Has all workers send requests for `ms` milliseconds. `workersUs` is their own CPU time per request.
    * @throws if a request fails
    */
-  ask(form: Form, ms: number): Promise<{ perSecond: number; workersUs: number }>;
+  ask(form: BridgeMode, ms: number): Promise<{ perSecond: number; workersUs: number }>;
 };
 
 /**

@@ -4,7 +4,7 @@ import { type ServiceProcess, startService } from '@colonnade/embedded';
 type Env = Readonly<Record<string, string>>;
 
 /** Returns a function that starts another instance with the settings of `first`. Works on Linux only. */
-export async function prepareSiblings(
+export async function createInstanceStarter(
   resources: AsyncDisposableStack,
   first: ServiceProcess,
 ): Promise<(envOverrides: Env) => Promise<ServiceProcess>> {
@@ -21,12 +21,12 @@ export async function prepareSiblings(
   };
 }
 
-export async function startSiblings(
+export async function startExtraInstances(
   resources: AsyncDisposableStack,
   first: ServiceProcess,
   count: number,
   envOverrides: Env = {},
 ): Promise<ServiceProcess[]> {
-  const start = await prepareSiblings(resources, first);
+  const start = await createInstanceStarter(resources, first);
   return await Array.fromAsync({ length: count }, () => start(envOverrides));
 }

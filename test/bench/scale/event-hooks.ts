@@ -5,23 +5,23 @@ import { Socket } from 'node:net';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ServiceProcess, Stack } from '@colonnade/embedded';
-import { outsideOf } from '../../events/world.ts';
-import { against, type BenchOptions, type Row } from '../figure.ts';
-import { drive, interleave } from '../measure.ts';
-import { watchArrivals } from '../parts/arrivals.ts';
+import { createExchangeTestClient } from '../../events/world.ts';
+import { type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { interleaveTrials, runLoad } from '../measure.ts';
+import { createArrivalTracker } from '../parts/arrivals.ts';
 import { connectAs } from '../parts/bench-stack.ts';
-import { NO_RATE_LIMIT, post, startEventStack } from '../parts/event-services.ts';
-import { prepareSiblings } from '../parts/siblings.ts';
-import { measureSubject } from './subject.ts';
+import { NO_EVENT_RATE_LIMIT, postAsHost, startEventStack } from '../parts/event-services.ts';
+import { createInstanceStarter } from '../parts/siblings.ts';
+import { measureScaling } from './subject.ts';
 
 const SUBJECTS = 50;
 
 type Runners = { instances: ServiceProcess[]; ask(subject: number): Promise<void> };
 
 /** Measures a hook that does nothing, so that the cost is that of starting and recording it. */
-export async function measureBusyHooks(options: BenchOptions): Promise<Row[]> {
+export async function measureBusyHooks(options: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
-  return await measureSubject(options, {
+  return await measureScaling(options, {
     ...(await startRunners(resources, 4, ':')),
     what: 'event hooks',
     callersEach: 8,
@@ -29,20 +29,20 @@ export async function measureBusyHooks(options: BenchOptions): Promise<Row[]> {
 }
 
 /** Measures a hook that waits, as one that calls another system does. It needs no quota. */
-export async function measureWaitingHooks({ repeats, trialMs }: BenchOptions): Promise<Row[]> {
+export async function measureWaitingHooks({ repeats, trialMs }: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
   const [threeRunners, singleRunner] = [
     await startRunners(resources, 3, 'sleep 0.2'),
     await startRunners(resources, 1, 'sleep 0.2'),
   ];
   const load = { concurrency: SUBJECTS, ms: trialMs };
-  const { ours, floor } = await interleave(repeats, {
-    ours: () => drive(load, threeRunners.ask),
-    floor: () => drive(load, singleRunner.ask),
+  const { ours, floor } = await interleaveTrials(repeats, {
+    ours: () => runLoad(load, threeRunners.ask),
+    floor: () => runLoad(load, singleRunner.ask),
   });
   const row = { what: 'event hooks of 200 ms, 3 runners', unit: '/s', better: 'higher' } as const;
   return [
-    against(
+    withRatioGoal(
       { ...row, ours: ours.perSecond, floor: floor.perSecond, floorIs: 'one runner' },
       { atLeast: 2.4 },
     ),
@@ -55,8 +55,8 @@ async function startRunners(
   count: number,
   command: string,
 ): Promise<Runners> {
-  const { stack } = resources.use(await startEventStack(NO_RATE_LIMIT));
-  const arrivals = watchArrivals();
+  const { stack } = resources.use(await startEventStack(NO_EVENT_RATE_LIMIT));
+  const arrivals = createArrivalTracker();
   const pipe = path.join(stack.dir, 'finished');
   execFileSync('mkfifo', [pipe]);
   const input = resources.adopt(new Socket({ fd: openSync(pipe, 'r+') }), (socket) => void socket.destroy());
@@ -64,10 +64,11 @@ async function startRunners(
   const script = `#!/bin/sh\n${command}\necho "$COLONNADE_EVENT_ID" > '${pipe}'\n`;
   await writeFile(path.join(stack.hooksDir, 'external-event', '10-report'), script, { mode: 0o755 });
   const type = 'order.placed';
-  const shop = await outsideOf(stack).register('shop', { types: [{ type }] });
+  const shop = await createExchangeTestClient(stack).register('shop', { types: [{ type }] });
   return {
     instances: await replaceRunner(resources, stack, count),
-    ask: (subject) => arrivals.roundTrip((id) => post(shop, '/events', { id, type, subject: `/${subject}` })),
+    ask: (subject) =>
+      arrivals.roundTrip((id) => postAsHost(shop, '/events', { id, type, subject: `/${subject}` })),
   };
 }
 
@@ -79,7 +80,7 @@ async function replaceRunner(
 ): Promise<ServiceProcess[]> {
   await using provisioner = await connectAs(stack, 'provisioner');
   await provisioner.provisionStreams({ maxHookHistoryBytes: 2 ** 28 });
-  const start = await prepareSiblings(resources, stack.hooks);
+  const start = await createInstanceStarter(resources, stack.hooks);
   await stack.hooks.kill('SIGTERM');
   return await Array.fromAsync({ length: count }, (_, index) =>
     start({

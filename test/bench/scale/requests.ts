@@ -1,48 +1,48 @@
 import { type ApiClient, createApiClient } from '@colonnade/embedded';
-import { writeEstate } from '../../support/stack.ts';
-import type { BenchOptions, Row } from '../figure.ts';
-import { askForPillar, fillBenchEstate, NO_RATE_LIMIT, startBenchStack } from '../parts/bench-stack.ts';
-import { prepareOpening } from '../parts/opening.ts';
-import { startSiblings } from '../parts/siblings.ts';
-import { measureSubject } from './subject.ts';
+import { createEstateWriter } from '../../support/stack.ts';
+import type { BenchOptions, BenchRow } from '../figure.ts';
+import { fillBenchEstate, NO_RATE_LIMIT, requestPillar, startBenchStack } from '../parts/bench-stack.ts';
+import { prepareDecryption } from '../parts/opening.ts';
+import { startExtraInstances } from '../parts/siblings.ts';
+import { measureScaling } from './subject.ts';
 
 const SECRETS_PER_BATCH = 20;
 
-export async function measureMerges(options: BenchOptions): Promise<Row[]> {
+export async function measureMerges(options: BenchOptions): Promise<BenchRow[]> {
   await using bench = await startBenchStack('sqlite', 4);
   const bridge = bench.connect(await bench.addMaster('m1'), true);
   await fillBenchEstate(bench.api, 'm1');
-  return await measureSubject(options, {
+  return await measureScaling(options, {
     what: 'merges',
     instances: bench.stack.mergers,
     callersEach: 64,
     counter: 'colonnade_merger_requests_total',
-    ask: () => askForPillar(bridge),
+    ask: () => requestPillar(bridge),
   });
 }
 
-export async function measureKms(options: BenchOptions): Promise<Row[]> {
+export async function measureKms(options: BenchOptions): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
   const bench = resources.use(await startBenchStack('sqlite'));
-  const { bus, open } = await prepareOpening(bench, SECRETS_PER_BATCH);
+  const { bus, open } = await prepareDecryption(bench, SECRETS_PER_BATCH);
   resources.use(bus);
-  return await measureSubject(options, {
+  return await measureScaling(options, {
     what: `crypto-kms, batches of ${SECRETS_PER_BATCH} secrets`,
-    instances: [bench.stack.kms, ...(await startSiblings(resources, bench.stack.kms, 3))],
+    instances: [bench.stack.kms, ...(await startExtraInstances(resources, bench.stack.kms, 3))],
     callersEach: 32,
     counter: 'colonnade_kms_requests_total',
     ask: open,
   });
 }
 
-export function measureReads(options: BenchOptions): Promise<Row[]> {
+export function measureReads(options: BenchOptions): Promise<BenchRow[]> {
   return measureApi(options, { what: 'API reads' }, (api) => api.call('GET', '/collections/role'));
 }
 
-export function measureWrites(options: BenchOptions): Promise<Row[]> {
+export function measureWrites(options: BenchOptions): Promise<BenchRow[]> {
   let writeCount = 0;
   return measureApi(options, { what: 'API writes', isSerial: true }, (api) =>
-    writeEstate(api).pillar(
+    createEstateWriter(api).pillar(
       { tgt_type: 'collection', collection_id: 'spare' },
       `p${writeCount++}`,
       'a value',
@@ -54,15 +54,15 @@ async function measureApi(
   options: BenchOptions,
   kind: { what: string; isSerial?: boolean },
   call: (api: ApiClient) => Promise<unknown>,
-): Promise<Row[]> {
+): Promise<BenchRow[]> {
   await using resources = new AsyncDisposableStack();
   const { stack, api, addMaster } = resources.use(await startBenchStack('sqlite', 1, NO_RATE_LIMIT));
   await addMaster('m1');
   await fillBenchEstate(api, 'm1');
-  await writeEstate(api).collection('spare');
-  const instances = [stack.api, ...(await startSiblings(resources, stack.api, 3))];
+  await createEstateWriter(api).collection('spare');
+  const instances = [stack.api, ...(await startExtraInstances(resources, stack.api, 3))];
   const clients = instances.map(({ url }) => createApiClient(url, stack.secrets.adminToken));
-  return await measureSubject(options, {
+  return await measureScaling(options, {
     ...kind,
     instances,
     callersEach: 8,

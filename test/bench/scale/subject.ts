@@ -1,7 +1,7 @@
 import { cpus } from 'node:os';
 import type { ServiceProcess } from '@colonnade/embedded';
-import { against, type BenchOptions, type Row } from '../figure.ts';
-import { drive, interleave, type Spread } from '../measure.ts';
+import { type BenchOptions, type BenchRow, withRatioGoal } from '../figure.ts';
+import { interleaveTrials, runLoad, type Spread } from '../measure.ts';
 import { type CpuQuota, createCpuQuota } from '../parts/cpu-quota.ts';
 
 /** Small enough that four instances, the other services and the client fit on two cores. */
@@ -32,14 +32,14 @@ type ScalingTarget = {
 type Measurement = { perSecond: Spread; isValid: boolean; note: string };
 
 /** Measures four instances, then two, then one, stopping the extra ones along the way. */
-export async function measureSubject(options: BenchOptions, target: ScalingTarget): Promise<Row[]> {
+export async function measureScaling(options: BenchOptions, target: ScalingTarget): Promise<BenchRow[]> {
   const { what, instances, callersEach, ask } = target;
   const ms = WARM_UP_TRIALS * options.trialMs;
-  await drive({ concurrency: 4 * callersEach, ms }, (caller) => ask(caller, 4));
+  await runLoad({ concurrency: 4 * callersEach, ms }, (caller) => ask(caller, 4));
   const measure = async (count: number, cores: number) => {
     for (const surplus of instances.slice(count)) await surplus.kill('SIGTERM');
     // Let the remaining instances take over.
-    await drive({ concurrency: count * callersEach, ms: options.trialMs }, (caller) => ask(caller, count));
+    await runLoad({ concurrency: count * callersEach, ms: options.trialMs }, (caller) => ask(caller, count));
     const measurement = await measureWithQuota(options, target, count, cores);
     options.report(
       `${what}, ${count} × ${cores} cores: ${measurement.perSecond.median.toFixed(0)}/s; ${measurement.note}`,
@@ -72,7 +72,7 @@ export async function measureSubject(options: BenchOptions, target: ScalingTarge
         byInstanceCount[count],
       );
       return byInstanceCount[count].isValid && baseline.isValid && !target.isSerial
-        ? against(row, { atLeast })
+        ? withRatioGoal(row, { atLeast })
         : row;
     }),
     buildRow(`one instance with ${4 * CORES_PER_INSTANCE} cores`, largeInstance),
@@ -99,7 +99,9 @@ async function measureWithQuota(
     concurrency: Math.round((callersEach * count * cores) / CORES_PER_INSTANCE),
     ms: trialMs / 2,
   };
-  const { ours } = await interleave(repeats, { ours: () => drive(load, (caller) => ask(caller, count)) });
+  const { ours } = await interleaveTrials(repeats, {
+    ours: () => runLoad(load, (caller) => ask(caller, count)),
+  });
   const idle = getIdleFraction();
   const throttled = quotas
     .map((quota) => quota.readPeriods())

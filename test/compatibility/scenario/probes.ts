@@ -1,9 +1,9 @@
 // Steps that observe more than one command's output, or that have to wait for it to settle.
 import path from 'node:path';
-import { orderedText } from '@colonnade/value';
-import { askPillar } from '../../upgrade/ask-pillar.ts';
+import { stringifyOrdered } from '@colonnade/value';
+import { requestPillar } from '../../upgrade/ask-pillar.ts';
 import { readFiles } from '../hook-recorder.ts';
-import { type Fields, read, type Step } from './step.ts';
+import { type JsonObject, readStep, type ScenarioStep } from './step.ts';
 
 export const SERVICES = ['audit-sink', 'crypto-kms', 'hook-runner', 'pillar-api', 'pillar-merger'];
 
@@ -16,8 +16,8 @@ type Health = {
 };
 
 /** The scenario only causes problems with hooks and generations, so any other is expected to pass. */
-export function health(situation: string, minions: Record<string, number> = {}): Step {
-  const isSettled = ({ exit, stdout }: Fields) => {
+export function probeHealth(situation: string, minions: Record<string, number> = {}): ScenarioStep {
+  const isSettled = ({ exit, stdout }: JsonObject) => {
     if (exit !== 0) return false;
     const report: Health = JSON.parse(String(stdout));
     return (
@@ -27,18 +27,18 @@ export function health(situation: string, minions: Record<string, number> = {}):
       Object.entries(minions).every(([state, count]) => (report.minions?.[state] ?? count) === count)
     );
   };
-  return read('health --json', { name: `health --json, ${situation}`, isSettled });
+  return readStep('health --json', { name: `health --json, ${situation}`, isSettled });
 }
 
-export const pipedHealth: Step = read('health', {
+export const pipedHealthProbe: ScenarioStep = readStep('health', {
   isSettled: ({ stdout }) =>
     /^problems +0$/mu.test(String(stdout)) &&
     !/ [1-9]\d* waiting/u.test(String(stdout)) &&
     SERVICES.every((name) => new RegExp(`^${name} .*^host [^\\n]*${name}`, 'msu').test(String(stdout))),
 });
 
-export function status(flags = ''): Step {
-  return read(`status --timeout 60s ${flags}`.trim(), {
+export function probeStatus(flags = ''): ScenarioStep {
+  return readStep(`status --timeout 60s ${flags}`.trim(), {
     isSettled: ({ exit, stdout }) =>
       exit === 0 &&
       !String(stdout).includes('"urgency"') &&
@@ -46,7 +46,7 @@ export function status(flags = ''): Step {
   });
 }
 
-export function metrics(service: string): Step {
+export function probeMetrics(service: string): ScenarioStep {
   const isApi = service === 'pillar-api';
   return {
     name: `the metrics of ${service}`,
@@ -63,12 +63,12 @@ export function metrics(service: string): Step {
 }
 
 /** The number of generations depends on timing, so this keeps only the last one that finished and the last that failed. */
-export const events: Step = read(
+export const eventsProbe: ScenarioStep = readStep(
   `events list '*' --json | jq -c '.items |= (group_by(.event.type) | map(if .[0].event.type | test("generation") then last else .[] end))'`,
   { name: 'events list --json', isSettled: ({ stdout }) => String(stdout).includes('"failed_count":1') },
 );
 
-export function http(route: string): Step {
+export function probeRoute(route: string): ScenarioStep {
   return {
     name: `GET ${route}`,
     async observe({ get }) {
@@ -83,16 +83,16 @@ export function http(route: string): Step {
 }
 
 /** Requests a pillar as the master `east`. */
-export function servedPillar(minion: string): Step {
+export function probeServedPillar(minion: string): ScenarioStep {
   return {
     name: `the pillar of ${minion}`,
     observe: async ({ dir, redisPort }) => ({
-      pillar: orderedText(await askPillar(path.join(dir, 'east'), redisPort, minion)),
+      pillar: stringifyOrdered(await requestPillar(path.join(dir, 'east'), redisPort, minion)),
     }),
   };
 }
 
-export function files(folder: string): Step {
+export function probeFiles(folder: string): ScenarioStep {
   return {
     name: `the files in ${folder}`,
     observe: async ({ dir }) => ({ files: await readFiles(path.join(dir, folder)).catch(String) }),

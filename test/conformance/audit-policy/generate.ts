@@ -1,7 +1,7 @@
 import type { AuditAttributes } from '@colonnade/audit';
 import type { Random } from '../../support/random.ts';
-import { type Tree, toJson, toYaml } from './tree.ts';
-import { patterns, words } from './words.ts';
+import { type DocumentTree, toJson, toYaml } from './tree.ts';
+import { rulePatterns, sampleValues } from './words.ts';
 
 /** Scalars that only look like strings, or that have the wrong type. */
 const LITERALS = ['null', '1', '1.5', 'true', 'false', '-0', '1e3', '[]', '{}'];
@@ -46,9 +46,9 @@ export function generatePolicy(random: Random): string {
 
 type GeneratorContext = { random: Random; yaml: boolean; faults: number };
 
-function generatePolicyTree(context: GeneratorContext): Tree {
+function generatePolicyTree(context: GeneratorContext): DocumentTree {
   const { random } = context;
-  const entries: [string, Tree][] = [
+  const entries: [string, DocumentTree][] = [
     [
       'apiVersion',
       {
@@ -74,10 +74,10 @@ function generatePolicyTree(context: GeneratorContext): Tree {
   return injectBadKeys(context, entries);
 }
 
-function generateRules(context: GeneratorContext): Tree {
+function generateRules(context: GeneratorContext): DocumentTree {
   const { random } = context;
   if (shouldInjectFault(context))
-    return random.pick<Tree>([{ list: [] }, { literal: 'null' }, { text: 'all' }, { map: [] }]);
+    return random.pick<DocumentTree>([{ list: [] }, { literal: 'null' }, { text: 'all' }, { map: [] }]);
   const count = random.chance(0.1) ? 30 + random.below(70) : 1 + random.below(6);
   return {
     list: Array.from({ length: count }, () =>
@@ -86,71 +86,73 @@ function generateRules(context: GeneratorContext): Tree {
   };
 }
 
-function generateRule(context: GeneratorContext): Tree {
+function generateRule(context: GeneratorContext): DocumentTree {
   const { random } = context;
-  const entries: [string, Tree][] = [
-    ['level', { text: pickMaybeInvalid(context, random.pick(patterns.levels), patterns.badLevels) }],
+  const entries: [string, DocumentTree][] = [
+    ['level', { text: pickMaybeInvalid(context, random.pick(rulePatterns.levels), rulePatterns.badLevels) }],
   ];
-  const add = (probability: number, key: string, generate: () => Tree) => {
+  const add = (probability: number, key: string, generate: () => DocumentTree) => {
     if (random.chance(probability)) entries.push([key, generate()]);
   };
-  add(0.3, 'users', () => generateStrings(context, words.users));
-  add(0.3, 'userGroups', () => generateStrings(context, words.groups));
-  add(0.4, 'verbs', () => generateStrings(context, words.verbs));
+  add(0.3, 'users', () => generateStrings(context, sampleValues.users));
+  add(0.3, 'userGroups', () => generateStrings(context, sampleValues.groups));
+  add(0.4, 'verbs', () => generateStrings(context, sampleValues.verbs));
   add(0.2, 'omitStages', () => generateStages(context));
   add(0.2, 'omitManagedFields', () => generateFlag(context));
   const kind = random.below(3);
   if (kind === 0 || shouldInjectFault(context)) {
-    const urls = shouldInjectFault(context) ? patterns.badUrls : patterns.urls;
+    const urls = shouldInjectFault(context) ? rulePatterns.badUrls : rulePatterns.urls;
     entries.push(['nonResourceURLs', generateStrings(context, urls)]);
   }
   if (kind === 1) {
     entries.push(['resources', generateResources(context)]);
-    add(0.4, 'namespaces', () => generateStrings(context, words.namespaces));
+    add(0.4, 'namespaces', () => generateStrings(context, sampleValues.namespaces));
   }
-  add(shouldInjectFault(context) ? 0.5 : 0, 'namespaces', () => generateStrings(context, words.namespaces));
+  add(shouldInjectFault(context) ? 0.5 : 0, 'namespaces', () =>
+    generateStrings(context, sampleValues.namespaces),
+  );
   return injectBadKeys(context, shuffle(entries, random));
 }
 
-function generateResources(context: GeneratorContext): Tree {
+function generateResources(context: GeneratorContext): DocumentTree {
   const { random } = context;
-  const entry = (): Tree => {
-    const entries: [string, Tree][] = [];
+  const entry = (): DocumentTree => {
+    const entries: [string, DocumentTree][] = [];
     if (random.chance(0.9))
       entries.push([
         'group',
-        { text: pickMaybeInvalid(context, random.pick(words.apiGroups), patterns.badGroups) },
+        { text: pickMaybeInvalid(context, random.pick(sampleValues.apiGroups), rulePatterns.badGroups) },
       ]);
-    const resources = generateStrings(context, patterns.resources);
+    const resources = generateStrings(context, rulePatterns.resources);
     if (random.chance(0.8)) entries.push(['resources', resources]);
     const isNamed = 'list' in resources && resources.list.length > 0 && entries.at(-1)?.[0] === 'resources';
     if (random.chance(isNamed ? 0.3 : 0) || shouldInjectFault(context))
-      entries.push(['resourceNames', generateStrings(context, words.names)]);
+      entries.push(['resourceNames', generateStrings(context, sampleValues.names)]);
     return injectBadKeys(context, entries);
   };
   return { list: Array.from({ length: random.below(4) }, entry) };
 }
 
-function generateStrings(context: GeneratorContext, list: readonly string[]): Tree {
+function generateStrings(context: GeneratorContext, list: readonly string[]): DocumentTree {
   if (shouldInjectFault(context)) return generateBadValue(context);
   const strings = context.random
     .some(list, 3)
-    .map((text): Tree => (shouldInjectFault(context) ? generateBadValue(context) : { text }));
+    .map((text): DocumentTree => (shouldInjectFault(context) ? generateBadValue(context) : { text }));
   return { list: strings };
 }
 
-function generateStages(context: GeneratorContext): Tree {
-  return generateStrings(context, shouldInjectFault(context) ? patterns.badStages : patterns.stages);
+function generateStages(context: GeneratorContext): DocumentTree {
+  return generateStrings(context, shouldInjectFault(context) ? rulePatterns.badStages : rulePatterns.stages);
 }
 
-function generateFlag(context: GeneratorContext): Tree {
+function generateFlag(context: GeneratorContext): DocumentTree {
   return shouldInjectFault(context)
     ? generateBadValue(context)
     : { literal: context.random.pick(['true', 'false']) };
 }
 
-function generateMetadata(context: GeneratorContext): Tree {
-  const labels: [string, Tree][] = ['a', 'b', 'yes'].map((key) => [
+function generateMetadata(context: GeneratorContext): DocumentTree {
+  const labels: [string, DocumentTree][] = ['a', 'b', 'yes'].map((key) => [
     key,
     shouldInjectFault(context, 2) ? generateBadValue(context) : { text: key },
   ]);
@@ -171,7 +173,7 @@ function generateMetadata(context: GeneratorContext): Tree {
         : { literal: context.random.pick(['1', '-5', '9223372036854775807']) },
     ],
     ['creationTimestamp', { text: pickMaybeInvalid(context, '2024-01-01T00:00:00Z', times) }],
-    ['finalizers', generateStrings(context, words.names)],
+    ['finalizers', generateStrings(context, sampleValues.names)],
     [
       'ownerReferences',
       {
@@ -187,10 +189,10 @@ function generateMetadata(context: GeneratorContext): Tree {
 }
 
 /** Occasionally adds an unknown, duplicate or misplaced key. */
-function injectBadKeys(context: GeneratorContext, entries: [string, Tree][]): Tree {
+function injectBadKeys(context: GeneratorContext, entries: [string, DocumentTree][]): DocumentTree {
   const { random } = context;
   const result = [...entries];
-  const insert = (entry: [string, Tree]) => result.splice(random.below(result.length + 1), 0, entry);
+  const insert = (entry: [string, DocumentTree]) => result.splice(random.below(result.length + 1), 0, entry);
   if (shouldInjectFault(context)) insert([random.pick(NAMES), generateBadValue(context)]);
   if (shouldInjectFault(context) && entries.length > 0)
     insert([random.pick(entries)[0], generateBadValue(context)]);
@@ -200,10 +202,10 @@ function injectBadKeys(context: GeneratorContext, entries: [string, Tree][]): Tr
   return { map: result };
 }
 
-function generateBadValue({ random, yaml }: GeneratorContext): Tree {
+function generateBadValue({ random, yaml }: GeneratorContext): DocumentTree {
   const literals = yaml ? [...LITERALS, ...YAML_LITERALS, ...YAML_LITERALS, ...YAML_BAD] : LITERALS;
-  const inner = { map: [['level', { text: 'None' }]] } as Tree;
-  return random.pick<Tree>([
+  const inner = { map: [['level', { text: 'None' }]] } as DocumentTree;
+  return random.pick<DocumentTree>([
     { literal: random.pick(literals) },
     { literal: random.pick(literals) },
     { list: [inner] },
@@ -283,17 +285,17 @@ export function generateRequest(random: Random): AuditAttributes {
   const isResource = random.chance(0.7);
   const user = random.chance(0.05)
     ? undefined
-    : { name: random.pick(words.users), groups: random.some(words.groups, 3) };
+    : { name: random.pick(sampleValues.users), groups: random.some(sampleValues.groups, 3) };
   const pickIfResource = (list: readonly string[]) => (isResource ? random.pick(list) : '');
   return {
     user,
-    verb: random.pick(words.verbs),
+    verb: random.pick(sampleValues.verbs),
     isResource,
-    apiGroup: pickIfResource(words.apiGroups),
-    resource: pickIfResource(words.resources),
-    subresource: pickIfResource(words.subresources),
-    namespace: pickIfResource(words.namespaces),
-    name: pickIfResource(words.names),
-    path: random.pick(words.paths),
+    apiGroup: pickIfResource(sampleValues.apiGroups),
+    resource: pickIfResource(sampleValues.resources),
+    subresource: pickIfResource(sampleValues.subresources),
+    namespace: pickIfResource(sampleValues.namespaces),
+    name: pickIfResource(sampleValues.names),
+    path: random.pick(sampleValues.paths),
   };
 }

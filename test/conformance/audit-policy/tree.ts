@@ -1,16 +1,16 @@
 import type { Random } from '../../support/random.ts';
 
 /** A document to write as JSON or YAML. Maps may contain duplicate keys. */
-export type Tree =
+export type DocumentTree =
   | { text: string }
   /** Written verbatim in both JSON and YAML. */
   | { literal: string }
-  | { list: Tree[] }
-  | { map: [string, Tree][] };
+  | { list: DocumentTree[] }
+  | { map: [string, DocumentTree][] };
 
-export function toJson(tree: Tree, random: Random): string {
+export function toJson(tree: DocumentTree, random: Random): string {
   const gap = () => random.pick(['', '', ' ', '\n', '\t', ' \r\n ']);
-  const write = (node: Tree): string => {
+  const write = (node: DocumentTree): string => {
     if ('text' in node) return writeText(node.text, random);
     if ('literal' in node) return node.literal;
     if ('list' in node) return `[${gap()}${node.list.map(write).join(`${gap()},${gap()}`)}${gap()}]`;
@@ -34,13 +34,13 @@ function writeText(text: string, random: Random): string {
 const PLAIN = /^[a-zA-Z][a-zA-Z0-9_:./-]*[a-zA-Z0-9]$/u;
 const KEYWORD = /^(?:y|n|yes|no|on|off|true|false|null|~)$/iu;
 
-export function toYaml(tree: Tree, random: Random): string {
+export function toYaml(tree: DocumentTree, random: Random): string {
   const head = random.pick(['', '', '', '---\n', '# a policy\n', '\ufeff', '%YAML 1.1\n---\n']);
   const tail = random.pick(['\n', '\n', '', '\n...\n', '\n# the end\n']);
   return `${head}${writeBlock(tree, 0, random)}${tail}`;
 }
 
-function writeBlock(tree: Tree, indent: number, random: Random): string {
+function writeBlock(tree: DocumentTree, indent: number, random: Random): string {
   const pad = ' '.repeat(indent);
   if ('list' in tree && tree.list.length > 0 && !random.chance(0.2)) {
     return tree.list.map((item) => `${pad}- ${writeBlock(item, indent + 2, random).trimStart()}`).join('\n');
@@ -51,7 +51,7 @@ function writeBlock(tree: Tree, indent: number, random: Random): string {
   return writeFlow(tree, random);
 }
 
-function writeEntry(key: string, value: Tree, indent: number, random: Random): string {
+function writeEntry(key: string, value: DocumentTree, indent: number, random: Random): string {
   const start = `${writeScalar(key, random)}:`;
   const comment = random.chance(0.05) ? ' # why' : '';
   const isBlock = ('list' in value && value.list.length > 0) || ('map' in value && value.map.length > 0);
@@ -63,7 +63,7 @@ function writeEntry(key: string, value: Tree, indent: number, random: Random): s
   return isFlow ? `${start} ${block}${comment}` : `${start}${comment}\n${block}`;
 }
 
-function writeFlow(tree: Tree, random: Random): string {
+function writeFlow(tree: DocumentTree, random: Random): string {
   if ('text' in tree) return writeScalar(tree.text, random);
   if ('literal' in tree) return tree.literal;
   if ('list' in tree) return `[${tree.list.map((item) => writeFlow(item, random)).join(', ')}]`;

@@ -1,5 +1,5 @@
 /** Strings shared by policies and requests, so that rules match often. */
-export const words = {
+export const sampleValues = {
   users: [
     'alice',
     'bob',
@@ -23,9 +23,9 @@ export const words = {
 } as const;
 
 /** Patterns that a rule may use in addition to the literal words. */
-export const patterns = {
+export const rulePatterns = {
   resources: [
-    ...words.resources,
+    ...sampleValues.resources,
     'pods/log',
     'pods/*',
     'pillars/reveal',

@@ -16,20 +16,20 @@ import {
   taskTemplateEnv,
   zEnc,
 } from '@colonnade/contracts';
-import { fixedKeys, openValue, sealValue } from '@colonnade/keyring';
-import { canonicalText, parseValue, type Value, type ValueObject } from '@colonnade/value';
+import { createFixedKeys, openValue, sealValue } from '@colonnade/keyring';
+import { parseValue, stringifyCanonical, type Value, type ValueObject } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import { generatedCases } from '../../support/generated-cases.ts';
+import { getCaseCount } from '../../support/generated-cases.ts';
 import { fc } from '../../support/property.ts';
 import { ensureVenv } from '../../support/python.ts';
 import { seed } from '../../support/seed.ts';
 
 const SCRIPT = fileURLToPath(new URL('enc.py', import.meta.url));
-const COUNT = generatedCases(10_000);
+const COUNT = getCaseCount(10_000);
 const KID = 'core-kek-v1';
 
 const key = randomBytes(32);
-const keys = fixedKeys({ kid: KID, key: createSecretKey(key) });
+const keys = createFixedKeys({ kid: KID, key: createSecretKey(key) });
 
 let python: string;
 before(async () => {
@@ -47,7 +47,7 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
     }));
     for (const [index, line] of sealed.entries()) {
       const opened = openValue(keys, buildAad(contexts[index] as OpenContext), parseValue(line));
-      assert.equal(canonicalText(opened), canonicalText(values[index] as Value), `value ${index}`);
+      assert.equal(stringifyCanonical(opened), stringifyCanonical(values[index] as Value), `value ${index}`);
     }
   });
 
@@ -57,7 +57,7 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
       enc: sealLocally(index),
     }));
     for (const [index, line] of opened.entries())
-      assert.equal(line, canonicalText(values[index] as Value), `value ${index}`);
+      assert.equal(line, stringifyCanonical(values[index] as Value), `value ${index}`);
   });
 
   test('both reject a value that is bound to another context or was tampered with', () => {
@@ -130,7 +130,9 @@ function arbitraryContext(): fc.Arbitrary<OpenContext> {
 }
 
 function runPython(mode: 'seal' | 'open', message: (index: number) => ValueObject, count = COUNT): string[] {
-  const input = Array.from({ length: count }, (_, index) => `${canonicalText(message(index))}\n`).join('');
+  const input = Array.from({ length: count }, (_, index) => `${stringifyCanonical(message(index))}\n`).join(
+    '',
+  );
   // -I isolates Python from environment variables and the working directory.
   const result = spawnSync(python, ['-I', SCRIPT, mode, key.toString('base64'), KID], {
     input,

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { canonicalBytes, canonicalText, parseValue, valuesEqual } from '@colonnade/value';
+import { parseValue, stringifyCanonical, toCanonicalBytes, valuesEqual } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import { generatedCases } from '../../support/generated-cases.ts';
+import { getCaseCount } from '../../support/generated-cases.ts';
 import { skipWithoutPrograms } from '../../support/programs.ts';
 import { fc } from '../../support/property.ts';
 import { seed } from '../../support/seed.ts';
@@ -12,12 +12,12 @@ import { seed } from '../../support/seed.ts';
 const skip = skipWithoutPrograms('python3');
 
 const SCRIPT = fileURLToPath(new URL('json_dumps.py', import.meta.url));
-const COUNT = generatedCases(12_000);
+const COUNT = getCaseCount(12_000);
 
 describe(`canonical JSON and Python's json.dumps, seed ${seed}`, { skip }, () => {
   test(`${COUNT} values written here come back from Python as the same bytes`, () => {
     const values = fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
-    const ourLines = values.map((value) => Buffer.from(canonicalBytes(value)));
+    const ourLines = values.map((value) => Buffer.from(toCanonicalBytes(value)));
     const python = splitLines(runPython(['rewrite'], joinLines(ourLines)));
     assert.equal(python.length, COUNT, withSeedHint('lines from Python'));
     for (const [index, line] of python.entries()) {
@@ -32,9 +32,9 @@ describe(`canonical JSON and Python's json.dumps, seed ${seed}`, { skip }, () =>
     for (let index = 0; index < COUNT; index++) {
       const notation = lines[2 * index] as Buffer;
       const expected = lines[2 * index + 1] as Buffer;
-      assertSameBytes(Buffer.from(canonicalBytes(parseValue(notation))), expected, index);
+      assertSameBytes(Buffer.from(toCanonicalBytes(parseValue(notation))), expected, index);
       assert.equal(
-        canonicalText(parseValue(expected)),
+        stringifyCanonical(parseValue(expected)),
         expected.toString('utf8'),
         withSeedHint(`value ${index}`),
       );
@@ -51,7 +51,7 @@ describe(`canonical JSON and Python's json.dumps, seed ${seed}`, { skip }, () =>
         Number(`-9.999999999999999e${exponent - 1}`),
       );
     }
-    const text = canonicalBytes(floats);
+    const text = toCanonicalBytes(floats);
     assertSameBytes(
       runPython(['rewrite'], joinLines([Buffer.from(text)])).subarray(0, -1),
       Buffer.from(text),

@@ -144,6 +144,6 @@ const STARTS = '|  |    |- |k: |k:|  k: |  - |? |k: >-|---|...'.split('|').conca
 const line = fc.array(fc.constantFrom(...PIECES), { maxLength: 7 }).map((pieces) => pieces.join(''));
 
 /** Randomly indented lines that may or may not be valid YAML, for comparing the two grammars. */
-export const roughDocument = fc
+export const fuzzedDocument = fc
   .array(fc.tuple(fc.constantFrom(...STARTS), line), { minLength: 1, maxLength: 5 })
   .map((lines) => lines.map(([start, rest]) => start + rest).join('\n'));

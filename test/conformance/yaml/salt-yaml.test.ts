@@ -3,13 +3,13 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { text as collect } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
-import { canonicalText, ValueError, valueFromSaltYaml, valueToYaml } from '@colonnade/value';
+import { stringifyCanonical, ValueError, valueFromSaltYaml, valueToYaml } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
-import { generatedCases, isSoakTest } from '../../support/generated-cases.ts';
+import { getCaseCount, isSoakTest } from '../../support/generated-cases.ts';
 import { fc } from '../../support/property.ts';
 import { ensureVenv, readRequirements, skipWithoutSalt } from '../../support/python.ts';
 import { seed } from '../../support/seed.ts';
-import { mergeDocument, roughDocument, scalarDocument } from './generate.ts';
+import { fuzzedDocument, mergeDocument, scalarDocument } from './generate.ts';
 
 const skip = await skipWithoutSalt();
 
@@ -23,19 +23,23 @@ for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
     test('documents with anchors, merge keys and colliding keys', () =>
       compare(version, sample(mergeDocument, 3000)));
     test('malformed YAML is never read as a different value', () =>
-      compareFuzzed(version, sample(roughDocument, 3000)));
+      compareFuzzed(version, sample(fuzzedDocument, 3000)));
     test('Salt reads values written here unchanged', async () => {
       const values = sample(arbitraryValue(), 4000);
       const saltResults = await parseWithSalt(version, values.map(valueToYaml));
       for (const [index, value] of values.entries()) {
-        assert.equal(saltResults[index], `value ${canonicalText(value)}`, describeCase(valueToYaml(value)));
+        assert.equal(
+          saltResults[index],
+          `value ${stringifyCanonical(value)}`,
+          describeCase(valueToYaml(value)),
+        );
       }
     });
   });
 }
 
 function sample<T>(arbitrary: fc.Arbitrary<T>, fullCount: number): T[] {
-  return fc.sample(arbitrary, { numRuns: generatedCases(fullCount, 300), seed });
+  return fc.sample(arbitrary, { numRuns: getCaseCount(fullCount, 300), seed });
 }
 
 /** Asserts that both parsers return the same value, or that both reject the document. */
@@ -75,7 +79,7 @@ async function compareFuzzed(version: string, documents: readonly string[]): Pro
 
 function read(document: string): string {
   try {
-    return `value ${canonicalText(valueFromSaltYaml(document))}`;
+    return `value ${stringifyCanonical(valueFromSaltYaml(document))}`;
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     assert.ok(error.line !== undefined && error.line >= 1, describeCase(document));

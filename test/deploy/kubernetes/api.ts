@@ -10,7 +10,7 @@ export type Resource = {
   metadata: { name: string; namespace?: string; uid: string; labels?: Labels; annotations?: Labels };
 };
 
-export type Api = Disposable & {
+export type KubeApi = Disposable & {
   /** @throws Error unless the API accepts the request */
   send(method: string, path: string, body?: object): Promise<void>;
   /** Returns a live copy of a collection, by UID. Calls `onChange` for one change at a time. */
@@ -21,7 +21,7 @@ export type Api = Disposable & {
 };
 
 /** Connects to the socket of `kubectl proxy`. */
-export function connectToApi(socketPath: string): Api {
+export function connectToKubeApi(socketPath: string): KubeApi {
   const stopped = new AbortController();
 
   async function open(method: string, path: string, body?: object): Promise<IncomingMessage> {

@@ -4,14 +4,14 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import * as contracts from '@colonnade/contracts';
-import { BEAT_FILE } from '../../../packages/deploy/src/runtimes/kubernetes/pods.ts';
-import { quote } from '../../../packages/deploy/src/text.ts';
+import { HEARTBEAT_FILE } from '../../../packages/deploy/src/runtimes/kubernetes/pods.ts';
+import { shellQuote } from '../../../packages/deploy/src/text.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { signAgain } from '../operator.ts';
+import { recomputeBackupChecksums } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { runDoctor } from './doctor.ts';
-import { PATIENTLY } from './rollout.ts';
-import { openSite, type Site } from './site.ts';
+import { ROLLOUT_WAIT } from './rollout.ts';
+import { type KubeSite, openKubeSite } from './site.ts';
 
 const skip = await skipWithoutCluster();
 const SMALL = { size: 'small', exchange: true };
@@ -21,7 +21,7 @@ const HOOK_RUNS = 'kubectl exec hook-runner-0 -- grep -c ran /var/lib/colonnade/
 describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
   const resources = new AsyncDisposableStack();
   let cluster: Cluster;
-  let site: Site;
+  let site: KubeSite;
   let key: string;
   let lastSeq = 0;
 
@@ -35,7 +35,7 @@ describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
     const script = `const answer = await fetch('${site.url}${route}', ${request});
 process.stdout.write(await answer.text());
 process.exitCode = answer.ok ? 0 : 1;`;
-    const text = await site.run(`"${process.execPath}" --input-type=module -e ${quote(script)}`);
+    const text = await site.run(`"${process.execPath}" --input-type=module -e ${shellQuote(script)}`);
     return JSON.parse(text || '{}');
   }
   /** Receives and acknowledges the next event in the inbox. */
@@ -47,7 +47,7 @@ process.exitCode = answer.ok ? 0 : 1;`;
         const { items } = await post(token, '/events/next', { limit: 1, wait_s: 1 });
         return items[0] && [token, items[0]];
       },
-      PATIENTLY,
+      ROLLOUT_WAIT,
     );
     await post(token, '/events/ack', { receipts: [item.receipt] });
     // A new inbox would number its events from the start.
@@ -59,7 +59,7 @@ process.exitCode = answer.ok ? 0 : 1;`;
 
   before(async () => {
     cluster = resources.use(await startCluster());
-    site = resources.use(await openSite(cluster, 'pillars'));
+    site = resources.use(await openKubeSite(cluster, 'pillars'));
     await site.describeAs(SMALL);
     await site.run(`mkdir -p hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>/var/lib/colonnade/hook-runner/ran\\n' >hooks.d/pillar-changed/10-note
@@ -79,7 +79,7 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
         assert.doesNotMatch(report, /^FAULT streams /mu);
         return report;
       },
-      PATIENTLY,
+      ROLLOUT_WAIT,
     );
     await site.until("colonnade subscription set billing 'pillar.*'");
     await site.run(`colonnade service enrol billing --save billing
@@ -137,7 +137,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await Promise.all(
       corruptions.map(async ([corruptCommand, message], index) => {
         await site.run(`cp -r monday bad${index}; cd bad${index}; ${corruptCommand}`);
-        await signAgain(site, `bad${index}`);
+        await recomputeBackupChecksums(site, `bad${index}`);
         await site.refused(`colonnade backup drill bad${index}`, message);
       }),
     );
@@ -159,19 +159,19 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       `(exec "${process.execPath}" colonnade.cjs backup create broken >broken.log 2>&1) & echo $! >pid`,
     );
     await waitFor('the pause', async () => (await readReplicaCounts()) === '0 0 0', {
-      ...PATIENTLY,
+      ...ROLLOUT_WAIT,
       everyMs: 100,
     });
     await site.run('kill -KILL $(cat pid)');
     await site.refused('colonnade backup create second', /another backup or restore is running/u);
-    await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${BEAT_FILE}`);
-    await waitFor('the services', async () => (await readReplicaCounts()) === '1 1 1', PATIENTLY);
+    await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${HEARTBEAT_FILE}`);
+    await waitFor('the services', async () => (await readReplicaCounts()) === '1 1 1', ROLLOUT_WAIT);
     await site.refused('colonnade backup verify broken', /not a complete backup/u);
   });
 
   test('a restore into a new namespace brings back secrets, logs, hooks, and the inbox with its position', async () => {
     await site.refused('colonnade backup restore monday --replace', /has volumes already/u);
-    const drill = resources.use(await openSite(cluster, 'drill'));
+    const drill = resources.use(await openKubeSite(cluster, 'drill'));
     await site.run(`cp -a monday secrets '${drill.at('')}'`);
     await site[Symbol.asyncDispose]();
     site = drill;

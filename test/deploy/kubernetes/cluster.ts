@@ -2,15 +2,15 @@
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { skipWithoutKubeadm } from '../../support/kubeadm/cluster.ts';
-import { shellOn } from '../../support/kubeadm/node.ts';
-import { writeLayout } from '../../support/kubeadm/oci.ts';
+import { createNodeShell } from '../../support/kubeadm/node.ts';
+import { writeOciLayout } from '../../support/kubeadm/oci.ts';
 import { tempDir } from '../../support/temp.ts';
 import { skipWithoutContainerTools } from '../container-tools.ts';
-import type { Build } from './image.ts';
+import type { ImageBuild } from './image.ts';
 import { NODE_ADDRESS, type OutsideMachine, startOutsideMachine } from './network.ts';
 import { KUBECONFIG, KUBECTL, type NodeAccess, startNode } from './node.ts';
-import { VOLUMES } from './provider.ts';
-import { fullNameOf } from './stand-ins.ts';
+import { VOLUMES_DIR } from './provider.ts';
+import { toFullImageName } from './stand-ins.ts';
 
 const CTR_IMAGES = '/opt/debian/usr/bin/ctr --namespace k8s.io images';
 
@@ -23,7 +23,7 @@ export type Cluster = AsyncDisposable & {
   /** Runs a command as root on the node, and returns its output. */
   sh(command: string): Promise<string>;
   addOutsideMachine(): Promise<OutsideMachine>;
-  loadImage(build: Build): Promise<void>;
+  loadImage(build: ImageBuild): Promise<void>;
   /** Gives a loaded image a second name. */
   tagImage(image: string, name: string): Promise<void>;
   /** Returns the folder on this machine that holds a claim's volume. */
@@ -45,7 +45,7 @@ export async function startCluster(): Promise<Cluster> {
 }
 
 function createCluster(node: NodeAccess, resources: AsyncDisposableStack): Cluster {
-  const sh = shellOn(node, { namespace: node.namespace, address: NODE_ADDRESS });
+  const sh = createNodeShell(node, { namespace: node.namespace, address: NODE_ADDRESS });
   return {
     dir: node.dir,
     root: node.root,
@@ -53,19 +53,19 @@ function createCluster(node: NodeAccess, resources: AsyncDisposableStack): Clust
     sh,
     addOutsideMachine: () => startOutsideMachine(node.dir, node.namespace),
     async loadImage({ name, layers, config }) {
-      if ((await sh(`${CTR_IMAGES} list --quiet`)).split('\n').includes(fullNameOf(name))) return;
+      if ((await sh(`${CTR_IMAGES} list --quiet`)).split('\n').includes(toFullImageName(name))) return;
       const layout = await mkdtemp(path.join(node.root, 'image-'));
-      await writeLayout(layout, [{ names: [fullNameOf(name)], layers, config }]);
+      await writeOciLayout(layout, [{ names: [toFullImageName(name)], layers, config }]);
       const pathOnNode = `/${path.basename(layout)}`;
       await sh(
         `tar -c -C ${pathOnNode} oci-layout index.json blobs | ${CTR_IMAGES} import - && rm -r ${pathOnNode}`,
       );
     },
     tagImage: async (image, name) =>
-      void (await sh(`${CTR_IMAGES} tag --force ${fullNameOf(image)} ${fullNameOf(name)}`)),
+      void (await sh(`${CTR_IMAGES} tag --force ${toFullImageName(image)} ${toFullImageName(name)}`)),
     async volumeOf(namespace, claim) {
       const volume = await sh(`${KUBECTL} -n ${namespace} get pvc ${claim} -o jsonpath={.spec.volumeName}`);
-      return path.join(node.root, VOLUMES, volume);
+      return path.join(node.root, VOLUMES_DIR, volume);
     },
     [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
-import type { Site } from './site.ts';
+import type { KubeSite } from './site.ts';
 
 /** Runs the `doctor` CronJob once, and returns its report. */
-export async function runDoctor({ run, until }: Site, nodeOptions = ''): Promise<string> {
+export async function runDoctor({ run, until }: KubeSite, nodeOptions = ''): Promise<string> {
   const job = `look-${randomUUID()}`;
   await run(`kubectl create job ${job} --from=cronjob/doctor --dry-run=client -o json |
 kubectl set env --local -f - -o json 'NODE_OPTIONS=${nodeOptions}' | kubectl create -f -`);

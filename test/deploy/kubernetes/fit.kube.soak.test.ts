@@ -3,26 +3,26 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { PROGRAMS, SCRATCH_DIR } from '../../../packages/deploy/src/parts.ts';
+import { SCRATCH_DIR, SERVER_PROGRAMS } from '../../../packages/deploy/src/parts.ts';
 import { skipWithoutGo } from '../../support/go.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { startMetricsServer } from './metrics-server.ts';
-import { underSalt, untilPillar } from './salt.ts';
-import { openSite, PASSWORD, type Site } from './site.ts';
+import { runWithSaltTraffic, waitForPillar } from './salt.ts';
+import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
 
 const AUTOSCALED = ['deployment/pillar-api', 'deployment/pillar-merger', 'statefulset/crypto-kms'];
 const SCALABLE = `${AUTOSCALED.join(' ')} statefulset/hook-runner`;
 const KEYS = '/var/lib/colonnade/crypto-kms/stream-copy.json';
 
-const buildSmallConfig = ({ range }: Site) => ({
+const buildSmallConfig = ({ range }: KubeSite) => ({
   size: 'small',
   outside: { bridge: { address: 'bridge.example', allow: [range] } },
   pods: { limits: { memory: '1Gi' }, user: 12_345, node_selector: { 'kubernetes.io/os': 'linux' } },
 });
 
 /** Returns the lines of the manual that match, adapted to a site. */
-async function quoteManual({ namespace }: Site, pattern: RegExp): Promise<string> {
+async function quoteManual({ namespace }: KubeSite, pattern: RegExp): Promise<string> {
   const matches = (await readFile(path.join(checkout, 'docs/operate/kubernetes.md'), 'utf8')).match(pattern);
   assert.ok(matches, `the manual lacks ${pattern}`);
   return matches.join('\n').replaceAll('-n colonnade', `-n ${namespace}`);
@@ -35,14 +35,14 @@ until grep -qs Forwarding forward.log; do kill -0 $!; sleep 0.2; done
 rm forward.log
 ${commands}`;
 
-const waitUntilLeader = (site: Site, pod: string) =>
+const waitUntilLeader = (site: KubeSite, pod: string) =>
   site.until(`kubectl get --raw /api/v1/namespaces/${site.namespace}/pods/${pod}:8086/proxy/metrics |
 grep '^colonnade_hook_runner_leads.* 1$'`);
 
 /** Starts a replica set in another namespace, and runs mongosh commands in it. */
-async function startOutsideMongodb(site: Site, host: string, commands: readonly string[]): Promise<void> {
+async function startOutsideMongodb(site: KubeSite, host: string, commands: readonly string[]): Promise<void> {
   const kubectl = `kubectl -n ${site.namespace}-ingress`;
-  await site.run(`${kubectl} run db --image ${PROGRAMS.mongodb.image} --port 27017 --command -- mongod --replSet rs0 --bind_ip_all --dbpath /tmp --oplogSize 64
+  await site.run(`${kubectl} run db --image ${SERVER_PROGRAMS.mongodb.image} --port 27017 --command -- mongod --replSet rs0 --bind_ip_all --dbpath /tmp --oplogSize 64
 ${kubectl} expose pod db --cluster-ip None`);
   await site.until(`${kubectl} logs db | grep 'Waiting for connections'`);
   const script = `const { MongoClient } = require('${checkout}/packages/deploy/node_modules/mongodb');
@@ -65,10 +65,10 @@ const passwordPrompt = () => 'given';
 describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_000 }, () => {
   const resources = new AsyncDisposableStack();
   let cluster: Cluster;
-  let site: Site;
+  let site: KubeSite;
   before(async () => {
     cluster = resources.use(await startCluster());
-    site = resources.use(await openSite(cluster, 'small'));
+    site = resources.use(await openKubeSite(cluster, 'small'));
   });
   after(() => resources.disposeAsync());
 
@@ -87,7 +87,7 @@ describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_00
     await site.run(`printf ${PASSWORD} | colonnade pillar create password --root --secret
 colonnade deploy master salt-east`);
     await site.apply();
-    await untilPillar(site);
+    await waitForPillar(site);
     report('the first pillar');
     const restarts = 'custom-columns=:.metadata.name,:.status.containerStatuses[0].restartCount';
     assert.doesNotMatch(await site.run(`kubectl get pods -o '${restarts}'`), / [1-9]\d*$/mu);
@@ -96,7 +96,7 @@ colonnade deploy master salt-east`);
   test('recovers after its servers get new addresses', async () => {
     await site.run('kubectl delete pod mongodb-0 nats-0 redis-0');
     await site.untilReady();
-    await untilPillar(site);
+    await waitForPillar(site);
   });
 
   test('passes doctor', async () => {
@@ -135,7 +135,7 @@ END`);
   test('scales up, and the extra crypto-kms keeps no keys on its volume', async () => {
     await site.run(`kubectl scale ${SCALABLE} --replicas=2`);
     await site.untilReady();
-    await untilPillar(site);
+    await waitForPillar(site);
     await site.run(`kubectl exec crypto-kms-1 -- test ! -e ${KEYS}`);
   });
 
@@ -167,7 +167,7 @@ kubectl scale ${SCALABLE} --replicas=1`);
     await site.untilReady();
     assert.equal(await readClaim(), claim);
     await waitUntilLeader(site, 'hook-runner-0');
-    await untilPillar(site);
+    await waitForPillar(site);
     await site.until('colonnade health');
   });
 
@@ -178,7 +178,7 @@ kubectl scale ${SCALABLE} --replicas=1`);
     const waitForReplicas = (workload: string, count: string) =>
       site.until(`kubectl get ${workload} -o jsonpath={.spec.replicas} | grep -x '${count}'`);
     await site.until('kubectl wait --for=condition=ScalingActive hpa --all');
-    await underSalt(site, t, async () => {
+    await runWithSaltTraffic(site, t, async () => {
       for (const workload of AUTOSCALED) {
         await waitForReplicas(workload, '1');
         const name = path.basename(workload);
@@ -207,7 +207,7 @@ kubectl scale ${SCALABLE} --replicas=1`);
     assert.match((await site.attempt('colonnade deploy files out')).stderr, /into a new namespace/u);
     await site.run('kubectl delete deployments,statefulsets --all --wait=false');
 
-    await using moved = await openSite(cluster, 'moved');
+    await using moved = await openKubeSite(cluster, 'moved');
     await moved.describeAs({ ...buildSmallConfig(moved), mongodb });
     await moved.run(`cp -a '${site.at('secrets')}' '${site.at('saved')}' .
 rm secrets/mongodb-admin secrets/mongodb-pillar-*
@@ -216,7 +216,7 @@ kubectl create quota limits --hard limits.memory=100Gi`);
     await startOutsideMongodb(moved, host, stderr.match(/db\.getSiblingDB.*/gu) ?? assert.fail(stderr));
     await moved.run(`for user in admin pillar-api pillar-merger; do echo given >secrets/mongodb-$user; done
 colonnade backup restore saved`);
-    await untilPillar(moved);
+    await waitForPillar(moved);
     assert.doesNotMatch(await moved.run('kubectl get pods'), /mongodb/u);
   });
 });

@@ -4,21 +4,21 @@ import { mkdtemp } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
 import { SERVICES } from '../../../packages/deploy/src/parts.ts';
 import { VERSION } from '../../../packages/service-kit/src/version.ts';
-import { shIn } from '../../support/protectors.ts';
+import { runShellIn } from '../../support/protectors.ts';
 import { LAST_RELEASE } from '../../upgrade/release.ts';
 import { checkout } from '../operator.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
-import { buildColonnade } from './image.ts';
-import { untilPillar } from './salt.ts';
-import { openSite, PASSWORD, type Site } from './site.ts';
+import { buildColonnadeImage } from './image.ts';
+import { waitForPillar } from './salt.ts';
+import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
 
 const NEXT_VERSION = '99.0.0';
 
-const countCopies = async ({ run }: Site, keyFile: string) =>
+const countCopies = async ({ run }: KubeSite, keyFile: string) =>
   Number(await run(`kubectl get secrets -o yaml | grep -cF ": $(tr -d '\\n' <${keyFile} | base64)" || true`));
 
 /** Applies the files of a clone that lacks the secrets folder, and waits until a MongoDB pod has refused them. */
-async function applyWrongFiles(site: Site, pod: string): Promise<void> {
+async function applyWrongFiles(site: KubeSite, pod: string): Promise<void> {
   const output = await site.run(
     'mkdir clone; cp colonnade.yaml clone; cd clone; colonnade deploy files out 2>&1',
   );
@@ -29,9 +29,9 @@ async function applyWrongFiles(site: Site, pod: string): Promise<void> {
 }
 
 /** Loads this checkout's image with a higher version number, and returns its tag. */
-async function loadNextRelease(cluster: Cluster, site: Site): Promise<string> {
-  const build = await buildColonnade(checkout, await mkdtemp(site.at('next-')));
-  await shIn(
+async function loadNextRelease(cluster: Cluster, site: KubeSite): Promise<string> {
+  const build = await buildColonnadeImage(checkout, await mkdtemp(site.at('next-')));
+  await runShellIn(
     build.release,
     `sed -i 's/"${VERSION}"/"${NEXT_VERSION}"/g' package.json lib/*.js; rm -f lib/*.compiled`,
   );
@@ -48,7 +48,7 @@ describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_00
   after(() => cluster?.[Symbol.asyncDispose]());
 
   test('a small installation', async (t) => {
-    await using site = await openSite(cluster, 'gitops');
+    await using site = await openKubeSite(cluster, 'gitops');
     const small = { size: 'small', outside: { bridge: { address: 'bridge.example', allow: [site.range] } } };
     await site.install(small);
 
@@ -81,14 +81,14 @@ kubectl apply -k synced`);
       }
       t.diagnostic(timestamps.map((timestamp) => timestamp.trim()).join(', '));
       assert.deepEqual(timestamps, timestamps.toSorted());
-      await untilPillar(site);
+      await waitForPillar(site);
     });
 
     await t.test('recovers from the wrong files, and from a volume that fsGroup has opened', async () => {
       await applyWrongFiles(site, 'mongodb-0');
-      await shIn(await cluster.volumeOf(site.namespace, 'state-crypto-kms-0'), 'chmod 755 .');
+      await runShellIn(await cluster.volumeOf(site.namespace, 'state-crypto-kms-0'), 'chmod 755 .');
       await site.apply();
-      await untilPillar(site);
+      await waitForPillar(site);
     });
 
     await t.test('keeps no copy of a rotated root key', async () => {
@@ -100,12 +100,12 @@ colonnade deploy files out 2>&1`);
       assert.equal(await countCopies(site, 'old-root-key'), 0);
       // The wrong files have left their own key behind.
       assert.match(await site.run('colonnade backup create saved 2>&1'), /delete secret crypto-kms-\w+$/mu);
-      await untilPillar(site);
+      await waitForPillar(site);
     });
   });
 
   test('an installation of the last release survives the wrong files', async () => {
-    await using site = await openSite(cluster, 'wrong-files', LAST_RELEASE);
+    await using site = await openKubeSite(cluster, 'wrong-files', LAST_RELEASE);
     await site.describeAs();
     await site.apply();
     await site.login();

@@ -3,10 +3,10 @@
 import { hash } from 'node:crypto';
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
-import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installOnce, runCommand } from '@colonnade/embedded/servers';
 import type { OciImage } from '../../support/kubeadm/oci.ts';
 import { tempDir } from '../../support/temp.ts';
-import { buildBases, runWithPodman } from '../container-images.ts';
+import { buildBaseImages, runWithPodman } from '../container-images.ts';
 import { IMAGE_ENV } from './stand-ins.ts';
 
 const WITHOUT_RELEASE = `podman load --input "$BASES/bases.tar"
@@ -19,7 +19,7 @@ cp -a "$(podman image mount colonnade)" "$OUT/root"`;
 
 const DIGEST = 'tar --create --sort=name --mtime=@0 . | openssl sha256 -r';
 
-export type Build = Omit<OciImage, 'names'> & {
+export type ImageBuild = Omit<OciImage, 'names'> & {
   /** The image's name, whose tag depends only on its contents. */
   name: string;
   /** The unpacked release, with the CLI and the Salt module. */
@@ -27,7 +27,7 @@ export type Build = Omit<OciImage, 'names'> & {
 };
 
 /** Builds the image of a checkout. Its top layer goes into the empty folder `dir`. */
-export async function buildColonnade(checkout: string, dir: string): Promise<Build> {
+export async function buildColonnadeImage(checkout: string, dir: string): Promise<ImageBuild> {
   const base = await buildWithoutRelease(path.join(checkout, 'Dockerfile'));
   const config = { Env: IMAGE_ENV, ...JSON.parse(await readFile(path.join(base, 'config.json'), 'utf8')) };
   const release = path.join(dir, config.WorkingDir);
@@ -38,9 +38,9 @@ export async function buildColonnade(checkout: string, dir: string): Promise<Bui
 }
 
 async function buildWithoutRelease(dockerfile: string): Promise<string> {
-  const bases = await buildBases();
+  const bases = await buildBaseImages();
   const key = hash('sha256', WITHOUT_RELEASE + bases + (await readFile(dockerfile, 'utf8'))).slice(0, 16);
-  const dir = path.join(toolsCache(process.env), `image-root-${key}`);
+  const dir = path.join(getToolsCacheDir(process.env), `image-root-${key}`);
   await installOnce(dir, async (partialDir) => {
     console.error('colonnade: building the Dockerfile ...');
     await using workDir = await tempDir('build');

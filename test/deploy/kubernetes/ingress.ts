@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
-import { PROGRAMS } from '../../../packages/deploy/src/parts.ts';
-import { makeAuthority } from '../../support/certificates.ts';
+import { SERVER_PROGRAMS } from '../../../packages/deploy/src/parts.ts';
+import { createTestAuthority } from '../../support/certificates.ts';
 import type { Operator } from '../operator.ts';
 
 /** The Service doesn't exist yet when HAProxy starts, so HAProxy looks for it until it does. */
@@ -36,7 +36,7 @@ spec:
   volumes: [{name: files, secret: {secretName: ingress}}]
   containers:
     - name: haproxy
-      image: ${PROGRAMS.proxy.image}
+      image: ${SERVER_PROGRAMS.proxy.image}
       command: [haproxy, -f, /ingress/haproxy.cfg]
       volumeMounts: [{name: files, mountPath: /ingress}]
 `;
@@ -50,7 +50,7 @@ export async function startIngress({ at, run }: Operator, namespace: string, add
   await run(
     `mkdir ingress; kubectl create namespace ${ingressNamespace}; kubectl label namespace ${ingressNamespace} colonnade/client=true`,
   );
-  const authority = await makeAuthority(at('ingress'), 'ca');
+  const authority = await createTestAuthority(at('ingress'), 'ca');
   const { certFile, keyFile } = await authority.issue('site', ['DNS:pillars.example']);
   await writeFile(at('ingress/haproxy.cfg'), renderHaproxyConfig(namespace));
   await writeFile(at('ingress/all.yaml'), renderManifests(address));

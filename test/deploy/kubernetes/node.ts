@@ -2,17 +2,27 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { installDebian, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
+import {
+  getToolsCacheDir,
+  installDebianPackages,
+  installOnce,
+  runCommand,
+} from '@colonnade/embedded/servers';
 import { installFromConda } from '../../support/conda.ts';
 import { runKubeadm } from '../../support/kubeadm/kubeadm.ts';
-import { bootNode, type KubeadmNode, prepareSite, type Site } from '../../support/kubeadm/node.ts';
-import { installPrograms } from '../../support/kubeadm/programs.ts';
+import {
+  bootNode,
+  type KubeadmAssets,
+  type KubeadmNode,
+  prepareKubeadmAssets,
+} from '../../support/kubeadm/node.ts';
+import { installNodePrograms } from '../../support/kubeadm/programs.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { connectToApi } from './api.ts';
+import { connectToKubeApi } from './api.ts';
 import { NODE_ADDRESS, POD_RANGE, SERVICE_RANGE, startNodeNetwork } from './network.ts';
-import { enforcePolicies } from './policies.ts';
+import { enforceNetworkPolicies } from './policies.ts';
 import { provideAddresses, provideVolumes } from './provider.ts';
-import { buildStandIns } from './stand-ins.ts';
+import { buildStandInImages } from './stand-ins.ts';
 
 export const KUBECONFIG = '/etc/kubernetes/super-admin.conf';
 /** The administrator's kubectl on the node. */
@@ -37,7 +47,7 @@ const CONTROL_PLANE = {
 };
 
 /** Everything that a process needs to use a running node. */
-export type NodeAccess = Site & {
+export type NodeAccess = KubeadmAssets & {
   /** The network namespace. */
   namespace: string;
   /** The node's root folder on this machine. */
@@ -46,8 +56,8 @@ export type NodeAccess = Site & {
 
 /** Starts the node, with its files in `dir`. Disposing of `resources` removes it. */
 export async function startNode(dir: string, resources: AsyncDisposableStack): Promise<NodeAccess> {
-  const programs = await installPrograms();
-  const site = await prepareSite(dir, programs, await buildStandIns(programs));
+  const programs = await installNodePrograms();
+  const site = await prepareKubeadmAssets(dir, programs, await buildStandInImages(programs));
   const namespace = `ck${process.pid.toString(36)}`;
   const mounts = [
     [await installFromConda('coredns'), '/opt/coredns'],
@@ -74,18 +84,18 @@ async function startControllers(
   const [socket, rules] = [node.file('/api.sock'), node.file('/policies.nft')];
   await node.sh(`systemd-run ${KUBECTL} proxy --unix-socket /api.sock`);
   await waitFor('kubectl proxy', () => existsSync(socket));
-  const api = resources.use(connectToApi(socket));
+  const api = resources.use(connectToKubeApi(socket));
   const nft = path.join(await unpackNftables(), 'bin/nft');
   provideVolumes(api, node);
   provideAddresses(api);
-  enforcePolicies(api, async (text) => {
+  enforceNetworkPolicies(api, async (text) => {
     await writeFile(rules, text);
     await runCommand('ip', ['netns', 'exec', namespace, nft, '--file', rules]);
   });
 }
 
 async function unpackNftables(): Promise<string> {
-  const dir = path.join(toolsCache(process.env), `nftables-debian-${process.arch}`);
-  await installOnce(dir, (partialDir) => installDebian('nft', ['nftables'], partialDir, process.env));
+  const dir = path.join(getToolsCacheDir(process.env), `nftables-debian-${process.arch}`);
+  await installOnce(dir, (partialDir) => installDebianPackages('nft', ['nftables'], partialDir, process.env));
   return dir;
 }

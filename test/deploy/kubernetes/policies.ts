@@ -1,5 +1,5 @@
 // Enforces the ingress rules of network policies with nftables, in place of a network plugin such as Calico.
-import type { Api, Labels, Resource } from './api.ts';
+import type { KubeApi, Labels, Resource } from './api.ts';
 import { POD_RANGE } from './network.ts';
 
 type Selector = {
@@ -25,7 +25,7 @@ type State = { pods: Pod[]; namespaces: Resource[]; policies: Policy[] };
 const KEEPS_SOURCE = 'meta mark & 0x4000 == 0';
 
 /** @param load replaces the node's rules */
-export function enforcePolicies(api: Api, load: (rules: string) => Promise<unknown>): void {
+export function enforceNetworkPolicies(api: KubeApi, load: (rules: string) => Promise<unknown>): void {
   const pods = api.watch<Pod>('/api/v1/pods', update);
   const namespaces = api.watch('/api/v1/namespaces', update);
   const policies = api.watch<Policy>('/apis/networking.k8s.io/v1/networkpolicies', update);

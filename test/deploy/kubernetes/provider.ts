@@ -1,7 +1,7 @@
 // Supplies volumes and load balancer addresses on demand, as a cloud provider would.
 import { mkdir, rm } from 'node:fs/promises';
 import type { KubeadmNode } from '../../support/kubeadm/node.ts';
-import type { Api, Resource } from './api.ts';
+import type { KubeApi, Resource } from './api.ts';
 
 type Claim = Resource & {
   spec: { accessModes: string[]; storageClassName?: string; resources: { requests: object } };
@@ -12,16 +12,16 @@ type Service = Resource & {
 };
 
 /** The folder on the node that has a subfolder for each volume. */
-export const VOLUMES = '/var/lib/volumes';
+export const VOLUMES_DIR = '/var/lib/volumes';
 /** This label gives the address of the load balancers in a namespace. */
 export const ADDRESS_LABEL = 'test/address';
 
 /** Gives each claim a `local` volume. A `hostPath` volume would ignore `fsGroup`. */
-export function provideVolumes(api: Api, node: KubeadmNode): void {
+export function provideVolumes(api: KubeApi, node: KubeadmNode): void {
   const nodeSelector = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
   api.watch<Claim>('/api/v1/persistentvolumeclaims', async ({ metadata, spec }, type) => {
     const { name, namespace, uid } = metadata;
-    const path = `${VOLUMES}/${uid}`;
+    const path = `${VOLUMES_DIR}/${uid}`;
     if (type === 'DELETED') {
       await api.send('DELETE', `/api/v1/persistentvolumes/${uid}`);
       await rm(node.file(path), { recursive: true });
@@ -42,7 +42,7 @@ export function provideVolumes(api: Api, node: KubeadmNode): void {
 }
 
 /** Gives each LoadBalancer Service an address, which kube-proxy then serves. */
-export function provideAddresses(api: Api): void {
+export function provideAddresses(api: KubeApi): void {
   const addresses = new Map<string | undefined, string | undefined>();
   api.watch('/api/v1/namespaces', async ({ metadata }) =>
     addresses.set(metadata.name, metadata.labels?.[ADDRESS_LABEL]),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type WaitOptions, waitFor } from '../../support/wait-for.ts';
 import type { Operator } from '../operator.ts';
 
-export const PATIENTLY: WaitOptions = { limitMs: 420_000, everyMs: 3000 };
+export const ROLLOUT_WAIT: WaitOptions = { limitMs: 420_000, everyMs: 3000 };
 
 const DIAGNOSTICS_SCRIPT = `kubectl get pods
 kubectl events --types Warning | tail -n 15
@@ -31,7 +31,7 @@ const isRolledOut = ({ metadata, spec, status }: Workload): boolean =>
  * Waits until all the pods of every Deployment and StatefulSet are up to date and ready.
  * @throws Error with the pods, the warnings, and the logs of the pods that are not ready
  */
-export async function untilRolledOut({ run, attempt }: Operator): Promise<void> {
+export async function waitUntilRolledOut({ run, attempt }: Operator): Promise<void> {
   async function check(): Promise<boolean> {
     const workloads: Workload[] = JSON.parse(await run('kubectl get deployments,statefulsets -o json')).items;
     const waiting = workloads
@@ -40,7 +40,7 @@ export async function untilRolledOut({ run, attempt }: Operator): Promise<void> 
     assert.deepEqual(waiting, []);
     return workloads.length > 0;
   }
-  await waitFor('the rollouts', check, PATIENTLY).catch(async (cause) => {
+  await waitFor('the rollouts', check, ROLLOUT_WAIT).catch(async (cause) => {
     throw new Error(`the pods did not become ready:\n${(await attempt(DIAGNOSTICS_SCRIPT)).stdout}`, {
       cause,
     });

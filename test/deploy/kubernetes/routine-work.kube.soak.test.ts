@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../../support/wait-for.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
-import { PATIENTLY } from './rollout.ts';
-import { askSalt, underSalt } from './salt.ts';
-import { openSite, PASSWORD, type Site } from './site.ts';
+import { ROLLOUT_WAIT } from './rollout.ts';
+import { requestPasswordInSalt, runWithSaltTraffic } from './salt.ts';
+import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
 
 /** The parts that a request for a pillar depends on. */
 const CRITICAL_PATH_PARTS = [
@@ -34,7 +34,7 @@ describe('Salt outside a Kubernetes cluster', {
 }, () => {
   const resources = new AsyncDisposableStack();
   let cluster: Cluster;
-  let site: Site;
+  let site: KubeSite;
 
   const buildConfig = () => ({
     exchange: true,
@@ -66,7 +66,7 @@ describe('Salt outside a Kubernetes cluster', {
 
   before(async () => {
     cluster = resources.use(await startCluster());
-    site = resources.use(await openSite(cluster, 'routine'));
+    site = resources.use(await openKubeSite(cluster, 'routine'));
     await site.install(buildConfig());
   });
   after(() => resources.disposeAsync());
@@ -78,7 +78,7 @@ describe('Salt outside a Kubernetes cluster', {
 
   test('adding a master restarts no Redis', async (t) => {
     const earlier = await site.run(listPods('redis', 'uid'));
-    await underSalt(site, t, async () => {
+    await runWithSaltTraffic(site, t, async () => {
       await site.run('colonnade deploy master salt-west');
       await site.apply();
       await site.until(
@@ -87,8 +87,8 @@ describe('Salt outside a Kubernetes cluster', {
     });
     await waitFor(
       'the new master',
-      async () => (await askSalt(site, 'salt-west')).password === PASSWORD,
-      PATIENTLY,
+      async () => (await requestPasswordInSalt(site, 'salt-west')).password === PASSWORD,
+      ROLLOUT_WAIT,
     );
     assert.equal(await site.run(listPods('redis', 'uid')), earlier);
   });
@@ -102,7 +102,7 @@ describe('Salt outside a Kubernetes cluster', {
 
   test('renewing certificates, which is a rolling restart of every server', async (t) => {
     const earlier = await site.run(listPods('redis', 'uid'));
-    await underSalt(site, t, async () => {
+    await runWithSaltTraffic(site, t, async () => {
       await site.run(
         `colonnade deploy files out $(cd secrets; printf ' --renew %s' *.svc.crt) && kubectl apply -k out`,
       );
@@ -113,7 +113,7 @@ describe('Salt outside a Kubernetes cluster', {
   });
 
   test('a rolling restart of the gateway, the mergers and crypto-kms', async (t) => {
-    await underSalt(site, t, async () => {
+    await runWithSaltTraffic(site, t, async () => {
       await site.run(
         'kubectl rollout restart deployment/gateway deployment/pillar-merger statefulset/crypto-kms',
       );
@@ -124,7 +124,7 @@ describe('Salt outside a Kubernetes cluster', {
 
   test('evicting one pod of each part at once, including the primaries', async (t) => {
     const pods = await Promise.all(CRITICAL_PATH_PARTS.map(choosePod));
-    await underSalt(site, t, async () => {
+    await runWithSaltTraffic(site, t, async () => {
       for (const pod of pods) await site.evict(pod);
       await site.until('! kubectl get pods | grep Terminating');
       await site.untilReady();
@@ -134,19 +134,19 @@ describe('Salt outside a Kubernetes cluster', {
   test('an upgrade to another image', async (t) => {
     await cluster.tagImage(site.image, 'colonnade:routine');
     await site.describeAs({ ...buildConfig(), image: 'colonnade:routine' });
-    await underSalt(site, t, site.apply);
+    await runWithSaltTraffic(site, t, site.apply);
   });
 
   for (const part of CRITICAL_PATH_PARTS) {
     test(`killing ${part in IS_PRIMARY ? 'the primary' : 'a pod'} of ${part}`, async (t) => {
       const pod = await choosePod(part);
-      await underSalt(site, t, () => kill(pod));
+      await runWithSaltTraffic(site, t, () => kill(pod));
     });
   }
 
   test('every killed pod rejoins', () => site.untilReady());
 
   test('deleting all pods at once', async (t) => {
-    await underSalt(site, t, () => site.run('kubectl delete pods --all').then(site.untilReady));
+    await runWithSaltTraffic(site, t, () => site.run('kubectl delete pods --all').then(site.untilReady));
   });
 });

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import type { TestContext } from 'node:test';
 import { waitFor } from '../../support/wait-for.ts';
-import { type Answer, startSaltRequests } from '../salt-requests.ts';
-import { PATIENTLY } from './rollout.ts';
-import { PASSWORD, type Site } from './site.ts';
+import { type SaltRequestResult, startSaltRequests } from '../salt-requests.ts';
+import { ROLLOUT_WAIT } from './rollout.ts';
+import { type KubeSite, PASSWORD } from './site.ts';
 
 /** Salt counts as steady once this many requests in a row have succeeded. */
 const STEADY_STREAK = 5;
@@ -13,19 +13,19 @@ const STEADY_STREAK = 5;
 /** `outageSeconds` is the longest time from a request that failed to the next good answer. */
 type OutageStats = { asked: number; failed: number; outageSeconds: number };
 
-const startSalt = (site: Site, master?: string) =>
+const startSalt = (site: KubeSite, master?: string) =>
   startSaltRequests(site, master, { module_dirs: [path.join(site.release, 'infra/salt/colonnade_salt')] });
 
 /** Asks for the pillar `password`. */
-export async function askSalt(site: Site, master?: string): Promise<Answer> {
+export async function requestPasswordInSalt(site: KubeSite, master?: string): Promise<SaltRequestResult> {
   const salt = await startSalt(site, master);
   await salt.stop();
   return salt.answers.at(-1) ?? assert.fail('Salt gave no answer');
 }
 
 /** Runs `work` while Salt requests the secret every second. Salt must be steady before and after it. */
-export async function underSalt(
-  site: Site,
+export async function runWithSaltTraffic(
+  site: KubeSite,
   t: Pick<TestContext, 'diagnostic'>,
   work: () => Promise<unknown>,
 ): Promise<OutageStats> {
@@ -44,7 +44,7 @@ export async function underSalt(
   return computeOutageStats(results.slice(first));
 }
 
-async function waitUntilSteady(results: readonly Answer[]): Promise<void> {
+async function waitUntilSteady(results: readonly SaltRequestResult[]): Promise<void> {
   const first = results.length;
   function isSteady(): boolean {
     const latest = results.slice(first).slice(-STEADY_STREAK);
@@ -54,7 +54,7 @@ async function waitUntilSteady(results: readonly Answer[]): Promise<void> {
   await waitFor('steady answers for Salt', isSteady, { limitMs: 180_000 });
 }
 
-function computeOutageStats(results: readonly Answer[]): OutageStats {
+function computeOutageStats(results: readonly SaltRequestResult[]): OutageStats {
   const failures = results.filter(({ password }) => password === null);
   const outagesMs = failures.map(({ askedMs, atMs }) => {
     const recovery = results.find((result) => result.askedMs > askedMs && result.password !== null);
@@ -67,7 +67,7 @@ function computeOutageStats(results: readonly Answer[]): OutageStats {
   };
 }
 
-function summarize(results: readonly Answer[]): string[] {
+function summarize(results: readonly SaltRequestResult[]): string[] {
   const { asked, failed, outageSeconds } = computeOutageStats(results);
   return [
     `${failed} of Salt's ${asked} requests failed, and the longest outage was ${outageSeconds} s`,
@@ -77,5 +77,5 @@ function summarize(results: readonly Answer[]): string[] {
   ];
 }
 
-export const untilPillar = (site: Site) =>
-  waitFor('a pillar', async () => (await askSalt(site)).password === PASSWORD, PATIENTLY);
+export const waitForPillar = (site: KubeSite) =>
+  waitFor('a pillar', async () => (await requestPasswordInSalt(site)).password === PASSWORD, ROLLOUT_WAIT);

@@ -6,11 +6,11 @@ import { waitFor } from '../../support/wait-for.ts';
 import { installRelease } from '../../upgrade/release.ts';
 import { checkout, createOperator, type Operator } from '../operator.ts';
 import type { Cluster } from './cluster.ts';
-import { buildColonnade } from './image.ts';
+import { buildColonnadeImage } from './image.ts';
 import { startIngress } from './ingress.ts';
 import type { OutsideMachine } from './network.ts';
 import { ADDRESS_LABEL } from './provider.ts';
-import { PATIENTLY, untilRolledOut } from './rollout.ts';
+import { ROLLOUT_WAIT, waitUntilRolledOut } from './rollout.ts';
 
 /** The value of the secret pillar `password` that `install` creates. */
 export const PASSWORD = 's3cret';
@@ -20,7 +20,7 @@ const STREAMS = { audit_mib: 64, events_mib: 64, hook_history_mib: 16, shared_fi
 /** `release` is the folder with the CLI and the Salt module that belong to the image. */
 type Version = { image: string; release: string };
 
-export type Site = Operator &
+export type KubeSite = Operator &
   Version &
   Pick<OutsideMachine, 'address' | 'range' | 'stranger'> & {
     /** This is also kubectl's default namespace. */
@@ -45,7 +45,7 @@ export type Site = Operator &
   };
 
 /** Prepares an empty namespace with an ingress, and loads the image. Disposal deletes the namespace. */
-export async function openSite(cluster: Cluster, namespace: string, commit?: string): Promise<Site> {
+export async function openKubeSite(cluster: Cluster, namespace: string, commit?: string): Promise<KubeSite> {
   await using setup = new AsyncDisposableStack();
   const machine = setup.use(await cluster.addOutsideMachine());
   const { address, range, stranger } = machine;
@@ -55,7 +55,7 @@ export async function openSite(cluster: Cluster, namespace: string, commit?: str
   setup.defer(() => deleteNamespace(operator, namespace));
   await startIngress(operator, namespace, address);
   const resources = setup.move();
-  const site: Site = {
+  const site: KubeSite = {
     ...operator,
     ...version,
     namespace,
@@ -74,13 +74,14 @@ export async function openSite(cluster: Cluster, namespace: string, commit?: str
         ...overrides,
       }),
     apply: () => site.run('colonnade deploy files out && kubectl apply -k out').then(site.untilReady),
-    untilReady: () => untilRolledOut(operator),
+    untilReady: () => waitUntilRolledOut(operator),
     async evict(name, query = '') {
       const eviction = JSON.stringify({ apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name } });
       const url = `/api/v1/namespaces/${site.namespace}/pods/${name}/eviction${query}`;
       await site.run(`echo '${eviction}' | kubectl create -f - --raw '${url}'`);
     },
-    until: async (line) => (await waitFor(line, async () => ({ out: await site.run(line) }), PATIENTLY)).out,
+    until: async (line) =>
+      (await waitFor(line, async () => ({ out: await site.run(line) }), ROLLOUT_WAIT)).out,
     login: async () => void (await site.until(`colonnade login --url ${site.url} <secrets/admin-token`)),
     install: (overrides) => install(site, overrides),
     reachPods: () => reachPods(operator, machine),
@@ -91,7 +92,7 @@ export async function openSite(cluster: Cluster, namespace: string, commit?: str
 
 async function loadVersion(cluster: Cluster, { at }: Operator, commit?: string): Promise<Version> {
   const sources = commit === undefined ? checkout : await installRelease(commit);
-  const build = await buildColonnade(sources, await mkdtemp(at('image-')));
+  const build = await buildColonnadeImage(sources, await mkdtemp(at('image-')));
   await cluster.loadImage(build);
   await writeFile(
     at('colonnade.cjs'),
@@ -125,7 +126,7 @@ async function deleteNamespace({ run }: Operator, name: string): Promise<void> {
   );
 }
 
-async function install(site: Site, overrides?: object): Promise<void> {
+async function install(site: KubeSite, overrides?: object): Promise<void> {
   await site.describeAs(overrides);
   await site.apply();
   await site.login();

@@ -1,14 +1,14 @@
 // Builds the servers' images under their official names, because the tests use no container registry.
 import { hash } from 'node:crypto';
 import path from 'node:path';
-import { findNatsServer, installOnce, toolsCache } from '@colonnade/embedded/servers';
-import { PROGRAMS } from '../../../packages/deploy/src/parts.ts';
+import { findNatsServer, getToolsCacheDir, installOnce } from '@colonnade/embedded/servers';
+import { SERVER_PROGRAMS } from '../../../packages/deploy/src/parts.ts';
 import { installFromConda } from '../../support/conda.ts';
 import { prepareControlPlane } from '../../support/kubeadm/images.ts';
-import { writeLayout } from '../../support/kubeadm/oci.ts';
-import type { Programs } from '../../support/kubeadm/programs.ts';
+import { writeOciLayout } from '../../support/kubeadm/oci.ts';
+import type { NodePrograms } from '../../support/kubeadm/programs.ts';
 import { tempDir } from '../../support/temp.ts';
-import { buildBases, runWithPodman } from '../container-images.ts';
+import { buildBaseImages, runWithPodman } from '../container-images.ts';
 
 /** Each image gets only programs that the official one has too. */
 const LAYERS = `podman load --input "$BASES/bases.tar"
@@ -33,10 +33,10 @@ for library in $(chroot "$servers" ldd /usr/sbin/haproxy | sed -n 's|.*=> \\([^ 
 done`;
 
 const IMAGES = [
-  { name: PROGRAMS.nats.image, layers: ['base', 'nats'] },
-  { name: PROGRAMS.redis.image, layers: ['debian', 'redis'] },
-  { name: PROGRAMS.mongodb.image, layers: ['debian', 'mongodb'] },
-  { name: PROGRAMS.proxy.image, layers: ['debian', 'proxy'] },
+  { name: SERVER_PROGRAMS.nats.image, layers: ['base', 'nats'] },
+  { name: SERVER_PROGRAMS.redis.image, layers: ['debian', 'redis'] },
+  { name: SERVER_PROGRAMS.mongodb.image, layers: ['debian', 'mongodb'] },
+  { name: SERVER_PROGRAMS.proxy.image, layers: ['debian', 'proxy'] },
   // Release 0.6.0 uses these names.
   { name: 'redis:7.4.11', layers: ['debian', 'redis'] },
   { name: 'mongo:8.0.29', layers: ['debian', 'mongodb'] },
@@ -49,28 +49,28 @@ const IMAGES = [
 export const IMAGE_ENV = ['PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'];
 
 /** Returns the name by which containerd knows an image that names no registry. */
-export const fullNameOf = (image: string): string => `docker.io/library/${image}`;
+export const toFullImageName = (image: string): string => `docker.io/library/${image}`;
 
 /** Builds the images of the servers and the control plane once, and returns their folder in the tools cache. */
-export async function buildStandIns(programs: Programs): Promise<string> {
+export async function buildStandInImages(programs: NodePrograms): Promise<string> {
   const sources = {
-    BASES: await buildBases(),
+    BASES: await buildBaseImages(),
     NATS: (await findNatsServer({ report: console.error })).path,
     REDIS: await installFromConda('redis'),
     MONGODB: await installFromConda('mongodb7'),
   };
   const key = hash('sha256', JSON.stringify([LAYERS, IMAGES, sources, programs])).slice(0, 16);
-  const dir = path.join(toolsCache(process.env), `cluster-images-${key}`);
+  const dir = path.join(getToolsCacheDir(process.env), `cluster-images-${key}`);
   await installOnce(dir, async (partialDir) => {
     console.error("colonnade: building the cluster's images ...");
     await using workDir = await tempDir('stand-ins');
     await runWithPodman(LAYERS, workDir.path, sources);
     const servers = IMAGES.map(({ name, layers }) => ({
-      names: [fullNameOf(name)],
+      names: [toFullImageName(name)],
       layers: layers.map((layer) => path.join(workDir.path, layer)),
       config: { Env: IMAGE_ENV },
     }));
-    await writeLayout(partialDir, [await prepareControlPlane(workDir.path, programs), ...servers]);
+    await writeOciLayout(partialDir, [await prepareControlPlane(workDir.path, programs), ...servers]);
   });
   return dir;
 }

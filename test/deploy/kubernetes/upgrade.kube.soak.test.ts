@@ -8,9 +8,9 @@ import { waitFor } from '../../support/wait-for.ts';
 import { RELEASES, unpackRelease } from '../../upgrade/release.ts';
 import { type Cluster, skipWithoutCluster, startCluster } from './cluster.ts';
 import { runDoctor } from './doctor.ts';
-import { PATIENTLY } from './rollout.ts';
-import { askSalt, underSalt } from './salt.ts';
-import { openSite, PASSWORD, type Site } from './site.ts';
+import { ROLLOUT_WAIT } from './rollout.ts';
+import { requestPasswordInSalt, runWithSaltTraffic } from './salt.ts';
+import { type KubeSite, openKubeSite, PASSWORD } from './site.ts';
 
 const RELEASE = RELEASES['0.5'];
 const APPLY_OVERLAY = 'colonnade deploy files out && kubectl apply -k overlay';
@@ -22,7 +22,7 @@ async function readExample(page: string, heading: string): Promise<string> {
   return text.split(`## ${heading}\n`)[1]?.split(/^```.*\n/mu)[1] ?? assert.fail(`no example in ${page}`);
 }
 
-async function writeOverlay({ at }: Site, text: string): Promise<void> {
+async function writeOverlay({ at }: KubeSite, text: string): Promise<void> {
   await mkdir(at('overlay'));
   await writeFile(at('overlay/kustomization.yaml'), text);
 }
@@ -33,12 +33,12 @@ describe('an installation of 0.5.0 in Kubernetes', {
 }, () => {
   const resources = new AsyncDisposableStack();
   let cluster: Cluster;
-  let site: Site;
+  let site: KubeSite;
   let overlay: string;
 
   before(async () => {
     cluster = resources.use(await startCluster());
-    site = resources.use(await openSite(cluster, 'colonnade', RELEASE));
+    site = resources.use(await openKubeSite(cluster, 'colonnade', RELEASE));
     overlay = await readExample('reference/deploy.md', 'A Kustomize overlay');
     // The upgrade script bypasses the overlay, so it never worked with the last patch, which sets an immutable field.
     await writeOverlay(site, overlay.slice(0, overlay.indexOf('  # Choose the storage class')));
@@ -56,7 +56,7 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
 
   test("that release's script upgrades it in place, while Salt asks with that release's module", async (t) => {
     const volumes = await site.run(VOLUMES);
-    await underSalt(site, t, async () => {
+    await runWithSaltTraffic(site, t, async () => {
       await site.useRelease();
       await site.describeAs({ exchange: true });
       await site.run(await readExample('operate/upgrade.md', 'In Kubernetes'));
@@ -65,13 +65,13 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
     const images = await site.run("kubectl get deployments,statefulsets -o 'jsonpath={..image}'");
     assert.deepEqual(new Set(images.match(/colonnade:\S+/gu)), new Set([site.image]));
     assert.equal(await site.run(VOLUMES), volumes);
-    assert.equal((await askSalt(site)).password, PASSWORD);
+    assert.equal((await requestPasswordInSalt(site)).password, PASSWORD);
   });
 
   test("that release's overlay still applies", async (t) => {
     // That release's manual asks for this, because a Job cannot change.
     await site.run('kubectl delete jobs --all');
-    await underSalt(site, t, () => site.run(APPLY_OVERLAY).then(site.untilReady));
+    await runWithSaltTraffic(site, t, () => site.run(APPLY_OVERLAY).then(site.untilReady));
     const settings =
       "kubectl get deployment pillar-merger -o 'jsonpath={..nodeSelector.pool} {..limits.memory}'";
     assert.equal(await site.run(settings), 'colonnade 2Gi');
@@ -79,8 +79,8 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
   });
 
   test('its backup restores into a new namespace, with the secret, both audit logs and every copy of a stream', async (t) => {
-    await underSalt(site, t, () => site.run('colonnade backup create monday'));
-    const moved = resources.use(await openSite(cluster, 'restored'));
+    await runWithSaltTraffic(site, t, () => site.run('colonnade backup create monday'));
+    const moved = resources.use(await openKubeSite(cluster, 'restored'));
     await site.run(`cp -a monday secrets '${moved.at('')}'`);
     await site[Symbol.asyncDispose]();
     await moved.describeAs({
@@ -93,7 +93,11 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
     await moved.untilReady();
     await moved.login();
     await moved.run('colonnade deploy master salt-east');
-    await waitFor('the secret in Salt', async () => (await askSalt(moved)).password === PASSWORD, PATIENTLY);
+    await waitFor(
+      'the secret in Salt',
+      async () => (await requestPasswordInSalt(moved)).password === PASSWORD,
+      ROLLOUT_WAIT,
+    );
     for (const pod of [0, 1]) {
       const dir = `${await cluster.volumeOf('restored', `state-audit-sink-${pod}`)}/audit-sink`;
       // A restore rotates the log.
@@ -106,6 +110,6 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
       assert.doesNotMatch(report, /FAULT (stream|certificates|tokens|mongodb)/u);
       return true;
     }
-    await waitFor('three copies of the inbox', hasAllCopies, PATIENTLY);
+    await waitFor('three copies of the inbox', hasAllCopies, ROLLOUT_WAIT);
   });
 });

@@ -3,7 +3,7 @@ import { listLogParts, verifyLog } from '@colonnade/audit-log';
 import { AUDIT_STREAM } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { waitFor } from '../../support/wait-for.ts';
-import { type History, violate } from '../history.ts';
+import { type RunHistory, recordViolation } from '../history.ts';
 import { readAnchors, readStreamInfo } from './streams.ts';
 
 const DRAIN_TIMEOUT_MS = 60_000;
@@ -15,7 +15,7 @@ const DRAIN_TIMEOUT_MS = 60_000;
  * @returns the number of lines in the log
  */
 export async function checkAuditLog(
-  history: History,
+  history: RunHistory,
   observer: NatsConnection,
   logPath: string,
 ): Promise<number> {
@@ -24,11 +24,11 @@ export async function checkAuditLog(
   const checkIfDrained = async () => {
     const { messages, last_seq } = await readState();
     if (messages > 0) return undefined;
-    const attemptHistory: History = { ...history, violations: [] };
+    const attemptHistory: RunHistory = { ...history, violations: [] };
     const { fault } = await verifyLog(logPath, await readAnchors(observer));
-    if (fault !== undefined) violate(attemptHistory, 'audit log', JSON.stringify(fault));
+    if (fault !== undefined) recordViolation(attemptHistory, 'audit log', JSON.stringify(fault));
     await checkJournal(attemptHistory, logPath, last_seq);
-    const lines = await checkRecords(attemptHistory, logPath);
+    const lines = await checkAuditRecords(attemptHistory, logPath);
     return (await readState()).last_seq === last_seq
       ? { lines, violations: attemptHistory.violations }
       : undefined;
@@ -47,18 +47,19 @@ async function readLogFiles(logPath: string, kind: 'log' | 'journal'): Promise<s
 }
 
 /** Checks that the journal has every sequence number in the stream exactly once, with no gaps. */
-export async function checkJournal(history: History, logPath: string, lastSeq: number): Promise<void> {
+export async function checkJournal(history: RunHistory, logPath: string, lastSeq: number): Promise<void> {
   const lines = (await readLogFiles(logPath, 'journal')).flatMap(([_header, ...entries]) => entries);
   let seq = 0;
   for (const line of lines) {
     const [kind, entrySeq] = line.split(' ');
     // Skip a partial entry whose message continues on later lines, and a record that only starts a file.
     if (kind === 'p' || Number(entrySeq) === 0) continue;
-    if (Number(entrySeq) !== seq + 1) violate(history, 'audit log', `sequence ${entrySeq} after ${seq}`);
+    if (Number(entrySeq) !== seq + 1)
+      recordViolation(history, 'audit log', `sequence ${entrySeq} after ${seq}`);
     seq = Number(entrySeq);
   }
   if (seq !== lastSeq)
-    violate(history, 'audit log', `the journal ends at ${seq}, but the stream ends at ${lastSeq}`);
+    recordViolation(history, 'audit log', `the journal ends at ${seq}, but the stream ends at ${lastSeq}`);
 }
 
 /** A record waits up to this long for its acknowledgment, and may be resent this long after NATS is back. */
@@ -74,7 +75,7 @@ type AuditLine = {
 };
 
 /** @returns the number of lines in the log */
-export async function checkRecords(history: History, logPath: string): Promise<number> {
+export async function checkAuditRecords(history: RunHistory, logPath: string): Promise<number> {
   const lines = (await readLogFiles(logPath, 'log')).flat().map((line) => JSON.parse(line) as AuditLine);
   const timestampsByRecord = new Map<string, number[]>();
   for (const { auditID, stage, requestURI, requestReceivedTimestamp, stageTimestamp } of lines) {
@@ -84,7 +85,7 @@ export async function checkRecords(history: History, logPath: string): Promise<n
   }
   for (const [record, timestamps] of timestampsByRecord) {
     if (timestamps.length > 1 && !isNearNatsRestart(history, timestamps))
-      violate(history, 'record twice', `${record}: ${timestamps.length} times`);
+      recordViolation(history, 'record twice', `${record}: ${timestamps.length} times`);
   }
   const loggedStages = new Set(
     [...timestampsByRecord.keys()].map((record) => record.split(' ').slice(0, 2).join(' ')),
@@ -92,7 +93,7 @@ export async function checkRecords(history: History, logPath: string): Promise<n
   for (const { auditId, stages: promisedStages, what } of history.recorded) {
     for (const stage of promisedStages) {
       if (!loggedStages.has(`${auditId} ${stage}`))
-        violate(history, 'lost record', `${stage} of ${what}, ${auditId}`);
+        recordViolation(history, 'lost record', `${stage} of ${what}, ${auditId}`);
     }
   }
   checkMergeRecords(history, lines);
@@ -100,7 +101,7 @@ export async function checkRecords(history: History, logPath: string): Promise<n
 }
 
 /** Checks that each pillar a master received has its own record, with the minion and the clock. */
-function checkMergeRecords(history: History, lines: readonly AuditLine[]): void {
+function checkMergeRecords(history: RunHistory, lines: readonly AuditLine[]): void {
   const records = Map.groupBy(
     lines,
     (line) => `${line.requestURI} at clock ${line.annotations?.['colonnade/clock']}`,
@@ -108,7 +109,7 @@ function checkMergeRecords(history: History, lines: readonly AuditLine[]): void 
   const merges = Map.groupBy(history.merges, ({ minion, clock }) => `/bridge/${minion} at clock ${clock}`);
   for (const [merge, { length }] of merges) {
     const { size } = new Set(records.get(merge)?.map(({ auditID }) => auditID));
-    if (size < length) violate(history, 'lost record', `${merge}: ${length} merges, ${size} records`);
+    if (size < length) recordViolation(history, 'lost record', `${merge}: ${length} merges, ${size} records`);
   }
 }
 
@@ -116,7 +117,7 @@ function checkMergeRecords(history: History, lines: readonly AuditLine[]): void 
  * Whether a NATS restart explains a duplicate. After a restart, NATS remembers only the IDs of messages that it still
  * holds, and AUDIT drops messages once they are in the file.
  */
-function isNearNatsRestart({ natsEndedAtMs }: History, timestamps: readonly number[]): boolean {
+function isNearNatsRestart({ natsEndedAtMs }: RunHistory, timestamps: readonly number[]): boolean {
   const [from, to] = [Math.min(...timestamps) - RESEND_WINDOW_MS, Math.max(...timestamps) + RESEND_WINDOW_MS];
   return natsEndedAtMs.some((ms) => ms >= from && ms <= to);
 }

@@ -1,13 +1,13 @@
-import { searchFolder } from '../../support/search-traces.ts';
+import { scanFolderForSecrets } from '../../support/search-traces.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { type History, violate } from '../history.ts';
-import type { Observed } from '../system.ts';
+import { type RunHistory, recordViolation } from '../history.ts';
+import type { ObservedSystem } from '../system.ts';
 import { checkAuditLog } from './audit-log.ts';
 import { checkHealth } from './health.ts';
 import { checkLinearizability } from './linearizability.ts';
 import { checkMerges } from './merges.ts';
 import { readEvents, type StreamedEvent } from './streams.ts';
-import { readTruth, type Truth } from './truth.ts';
+import { type GroundTruth, readGroundTruth } from './truth.ts';
 import { checkEvents, checkWrites } from './writes.ts';
 
 const RELAY_TIMEOUT_MS = 30_000;
@@ -18,10 +18,10 @@ const RELAY_TIMEOUT_MS = 30_000;
  * @returns counts of the items checked, with the estate's stored versions and events
  */
 export async function checkRun(
-  system: Observed,
-  history: History,
+  system: ObservedSystem,
+  history: RunHistory,
   { canary, report }: { canary: string; report: (text: string) => void },
-): Promise<{ checked: Record<string, number>; truth: Truth; events: StreamedEvent[] }> {
+): Promise<{ checked: Record<string, number>; truth: GroundTruth; events: StreamedEvent[] }> {
   const { events, truth } = await readFinalState(system, history);
   checkWrites(history, truth);
   checkMerges(history, truth);
@@ -43,15 +43,15 @@ export async function checkRun(
  * and is newer than every acknowledged one.
  */
 async function readFinalState(
-  system: Observed,
-  history: History,
-): Promise<{ events: StreamedEvent[]; truth: Truth }> {
+  system: ObservedSystem,
+  history: RunHistory,
+): Promise<{ events: StreamedEvent[]; truth: GroundTruth }> {
   const acknowledgedTicks = history.operations
     .filter((operation) => operation.kind !== 'read')
     .map((operation) => operation.tick ?? 0);
   for (let lastTick = Math.max(0, ...acknowledgedTicks); ; ) {
     const events = await readEventsUpTo(lastTick, system, history);
-    const truth = await readTruth(system.directApi, history, events);
+    const truth = await readGroundTruth(system.directApi, history, events);
     const newestTick = Math.max(lastTick, ...[...truth.values()].flat().map(({ tick }) => tick));
     if (newestTick === lastTick || newestTick <= (events.at(-1)?.tick ?? 0)) return { events, truth };
     lastTick = newestTick;
@@ -60,8 +60,8 @@ async function readFinalState(
 
 async function readEventsUpTo(
   lastTick: number,
-  system: Observed,
-  history: History,
+  system: ObservedSystem,
+  history: RunHistory,
 ): Promise<StreamedEvent[]> {
   let events: StreamedEvent[] = [];
   const isComplete = async () => {
@@ -69,7 +69,7 @@ async function readEventsUpTo(
     return (events.at(-1)?.tick ?? 0) >= lastTick;
   };
   await waitFor('the last event', isComplete, { limitMs: RELAY_TIMEOUT_MS, everyMs: 250 }).catch(
-    (error: Error) => violate(history, 'lost event', error.message),
+    (error: Error) => recordViolation(history, 'lost event', error.message),
   );
   return events;
 }
@@ -79,15 +79,15 @@ async function readEventsUpTo(
  * @returns the number of files searched
  */
 export async function checkLeaks(
-  history: History,
+  history: RunHistory,
   folders: readonly string[],
   canary: string,
 ): Promise<number> {
   let total = 0;
   for (const folder of folders) {
-    const { files, traces } = await searchFolder(folder, [canary]);
+    const { files, traces } = await scanFolderForSecrets(folder, [canary]);
     total += files;
-    for (const trace of traces) violate(history, 'leak', trace);
+    for (const trace of traces) recordViolation(history, 'leak', trace);
   }
   return total;
 }

@@ -4,7 +4,13 @@ import type { HealthProblem } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
 import { toPlain } from '@colonnade/value';
 import { waitFor } from '../../support/wait-for.ts';
-import { callTime, type HealthAnswer, type History, returnTime, violate } from '../history.ts';
+import {
+  getCallTime,
+  getReturnTime,
+  type HealthSample,
+  type RunHistory,
+  recordViolation,
+} from '../history.ts';
 
 const POLL_MS = 5000;
 /** A client that has failed for this long must show up in `health`. */
@@ -18,7 +24,7 @@ export type HealthApi = Pick<ApiClient, 'send'>;
 /** Records each pillar-api's answers until `stop` aborts. */
 export async function pollHealth(
   apis: readonly HealthApi[],
-  history: History,
+  history: RunHistory,
   stop: AbortSignal,
 ): Promise<void> {
   const poll = async (api: HealthApi) => {
@@ -31,14 +37,14 @@ export async function pollHealth(
 }
 
 /** Reports `stuck health` unless every pillar-api is free of problems soon after a recovery. */
-export async function untilHealthy(apis: readonly HealthApi[], history: History): Promise<void> {
+export async function waitUntilHealthy(apis: readonly HealthApi[], history: RunHistory): Promise<void> {
   let remaining: string[] = [];
   const isClear = async () => {
     remaining = (await Promise.all(apis.map(sampleHealth))).flatMap(({ problems }) => problems);
     return remaining.length === 0;
   };
   await waitFor('health to clear', isClear, CLEAR_WAIT).catch(() =>
-    violate(
+    recordViolation(
       history,
       'stuck health',
       `${CLEAR_WAIT.limitMs / 1000} s after recovery: ${remaining.join('; ')}`,
@@ -50,7 +56,7 @@ export async function untilHealthy(apis: readonly HealthApi[], history: History)
  * Reports `silent health` for each sustained outage during which a pillar-api listed no problem.
  * @returns the number of sustained outages that had an answer to judge
  */
-export function checkHealth(history: History): number {
+export function checkHealth(history: RunHistory): number {
   let checkedOutages = 0;
   for (const { client, from, to } of history.outages) {
     const samples = history.health.filter(
@@ -60,16 +66,20 @@ export function checkHealth(history: History): number {
     const silentSample = samples.find(({ problems }) => problems.length === 0);
     if (silentSample === undefined) continue;
     const seconds = Math.round((silentSample.call - from) / 1e6);
-    violate(history, 'silent health', `no problem was listed after ${seconds} s of failures for ${client}`);
+    recordViolation(
+      history,
+      'silent health',
+      `no problem was listed after ${seconds} s of failures for ${client}`,
+    );
   }
   return checkedOutages;
 }
 
 /** An error counts as a problem, because nobody would mistake it for good health. */
-async function sampleHealth(api: HealthApi): Promise<HealthAnswer> {
-  const call = callTime();
+async function sampleHealth(api: HealthApi): Promise<HealthSample> {
+  const call = getCallTime();
   const response = await api.send('GET', '/health').catch(() => undefined);
-  const times = { call, return: returnTime() };
+  const times = { call, return: getReturnTime() };
   if (response?.status !== 200)
     return { ...times, problems: [`GET /health: ${response?.status ?? 'no answer'}`] };
   const { problems } = toPlain(response.value ?? null) as unknown as { problems: HealthProblem[] };

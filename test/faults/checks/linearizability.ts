@@ -2,10 +2,19 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { buildGo } from '../../support/go.ts';
-import { ABSENT, type History, type Operation, type ValueId, violate } from '../history.ts';
-import { startOf, type Truth, UNKNOWN_SECRET, type Version } from './truth.ts';
+import {
+  ABSENT,
+  type RegisterOperation,
+  type RunHistory,
+  recordViolation,
+  type ValueId,
+} from '../history.ts';
+import { type GroundTruth, getInitialValue, type RegisterVersion, UNKNOWN_SECRET } from './truth.ts';
 
-type CheckerOperation = Pick<Operation, 'client' | 'kind' | 'expect' | 'value' | 'call' | 'return'> & {
+type CheckerOperation = Pick<
+  RegisterOperation,
+  'client' | 'kind' | 'expect' | 'value' | 'call' | 'return'
+> & {
   outcome: 'ok' | 'refused' | 'maybe';
 };
 type CheckerResult = { key: string; result: 'ok' | 'illegal' | 'undecided'; stuck?: CheckerOperation };
@@ -22,7 +31,7 @@ export function buildChecker(): Promise<string> {
  * order in which every call takes effect between its start and its end.
  * @returns the number of registers checked
  */
-export async function checkLinearizability(history: History, truth: Truth): Promise<number> {
+export async function checkLinearizability(history: RunHistory, truth: GroundTruth): Promise<number> {
   const end =
     history.operations.concat().reduce((latest, operation) => Math.max(latest, operation.return), 0) + 1e9;
   const byKey = new Map<string, CheckerOperation[]>();
@@ -40,11 +49,11 @@ export async function checkLinearizability(history: History, truth: Truth): Prom
       add(key, { client, kind: 'read', expect: ABSENT, value, outcome: 'ok', call, return: returnedAt });
     }
   }
-  const registers = [...byKey].map(([key, operations]) => ({ key, init: startOf(key), operations }));
+  const registers = [...byKey].map(([key, operations]) => ({ key, init: getInitialValue(key), operations }));
   for (const { key, result, stuck } of await runChecker(registers)) {
     if (result === 'ok') continue;
     const detail = stuck === undefined ? '' : `; no valid order includes ${JSON.stringify(stuck)}`;
-    violate(
+    recordViolation(
       history,
       result === 'illegal' ? 'not linearizable' : 'linearizability undecided',
       `${key}${detail}`,
@@ -55,8 +64,8 @@ export async function checkLinearizability(history: History, truth: Truth): Prom
 
 /** Resolves an unknown outcome from the estate's stored versions, if they leave no doubt. */
 function resolveOutcome(
-  operation: Operation,
-  versions: readonly Version[],
+  operation: RegisterOperation,
+  versions: readonly RegisterVersion[],
   seen: ReadonlySet<ValueId>,
   end: number,
 ): CheckerOperation | undefined {

@@ -33,7 +33,7 @@ export function createBalancer(
 }
 
 /** Keeps a set of the pillar-api processes that call themselves unfit, as the proxy does. */
-export function watchUnfit(
+export function watchUnhealthyApis(
   urls: ReadonlyMap<string, string>,
   owner: AsyncDisposableStack,
 ): ReadonlySet<string> {

@@ -1,11 +1,11 @@
 import path from 'node:path';
-import { connectBus, publicKeysOf, renderNatsConfig, SERVER_PINGS } from '@colonnade/bus';
-import { mergerAclRules } from '@colonnade/contracts';
+import { connectBus, getPublicKeys, renderNatsConfig, SERVER_PING_CONFIG } from '@colonnade/bus';
+import { buildMergerAclRules } from '@colonnade/contracts';
 import {
   type ApiClient,
-  admitMaster,
   connectBridge,
   createApiClient,
+  createMasterRedisUser,
   type InstallationSecrets,
   loadSecrets,
   registerMaster,
@@ -15,22 +15,22 @@ import { createFaultyHost } from '../../support/faulty-host.ts';
 import { startNatsCluster } from '../../support/nats-cluster.ts';
 import { type RedisWithSentinels, startRedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
-import { skipWithoutMount, smallDisk } from '../../support/small-disk.ts';
+import { mountSmallDisk, skipWithoutMount } from '../../support/small-disk.ts';
 import { tempDir } from '../../support/temp.ts';
-import { type Link, openLink } from '../link.ts';
-import { ELECTION_TIMEOUT_MS, type FindLeader, type System } from '../system.ts';
-import { connectWitness, withWitness } from '../witness.ts';
+import { openProxyLink, type ProxyLink } from '../link.ts';
+import { ELECTION_TIMEOUT_MS, type FindLeader, type SystemUnderTest } from '../system.ts';
+import { addObserverUser, connectNatsObserver } from '../witness.ts';
 import { createPublisher } from '../workload/bystanders.ts';
-import { HTTP_LIMIT_MS } from '../workload/http.ts';
-import { createBalancer, watchUnfit } from './balancer.ts';
-import { listHandicaps } from './half-broken.ts';
+import { HTTP_TIMEOUT_MS } from '../workload/http.ts';
+import { createBalancer, watchUnhealthyApis } from './balancer.ts';
+import { listDegradations } from './half-broken.ts';
 import { findNatsLeader, findRedisPrimary } from './leaders.ts';
-import { CHECKOUT, provision, startReplicas } from './replicas.ts';
+import { provision, REPO_ROOT, startReplicas } from './replicas.ts';
 
 const HOOK_DISK_MB = 64;
 
 /** Starts three servers each of MongoDB, NATS, Redis and Sentinel, and two processes of each service. `owner` stops them. */
-export async function startCluster(owner: AsyncDisposableStack): Promise<System> {
+export async function startCluster(owner: AsyncDisposableStack): Promise<SystemUnderTest> {
   const dir = owner.use(await tempDir('cluster')).path;
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
   const { nats, redis, servers, leaders, ports, env } = await startServers(dir, secrets, owner);
@@ -38,7 +38,7 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
   const host = owner.use(await createFaultyHost(dir, ports));
   const disks = new Map<string, string>();
   for (const id of skipWithoutMount() ? [] : ['hook-runner-1', 'hook-runner-2'])
-    disks.set(id, owner.use(await smallDisk(HOOK_DISK_MB)).path);
+    disks.set(id, owner.use(await mountSmallDisk(HOOK_DISK_MB)).path);
   const buildEnv = (id: string) => ({
     ...env,
     // The first processes are spread over two hosts, so that they outvote the faulty one's clock.
@@ -49,24 +49,24 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     HOOKS_FAILOVER: id.endsWith('-1') ? 'first' : 'standby',
   });
   const { replicas, auditLog } = await startReplicas({ dir, secrets, env: buildEnv }, owner);
-  const observer = owner.adopt(await connectWitness(nats.urls), (connection) => connection.close());
-  const links = new Map<string, Link>();
+  const observer = owner.adopt(await connectNatsObserver(nats.urls), (connection) => connection.close());
+  const links = new Map<string, ProxyLink>();
   const clients = new Map<string, ApiClient>();
   for (const [id, { name, url }] of replicas) {
     if (name !== 'pillar-api') continue;
-    const link = owner.use(await openLink(Number(new URL(url).port)));
+    const link = owner.use(await openProxyLink(Number(new URL(url).port)));
     links.set(`operator-${id}`, link);
     clients.set(
       id,
-      createApiClient(`http://127.0.0.1:${link.port}`, secrets.adminToken, { timeoutMs: HTTP_LIMIT_MS }),
+      createApiClient(`http://127.0.0.1:${link.port}`, secrets.adminToken, { timeoutMs: HTTP_TIMEOUT_MS }),
     );
   }
   const directApi = createApiClient(replicas.get('pillar-api-1')?.url ?? '', secrets.adminToken);
-  const unhealthyIds = watchUnfit(
+  const unhealthyIds = watchUnhealthyApis(
     new Map([...clients.keys()].map((id) => [id, replicas.get(id)?.url ?? ''])),
     owner,
   );
-  const degradations = listHandicaps({ host, replicas, disks, isAvoided: (id) => unhealthyIds.has(id) });
+  const degradations = listDegradations({ host, replicas, disks, isAvoided: (id) => unhealthyIds.has(id) });
   const parts = new Map([...servers, ...replicas]);
   const serverFolders = servers.map(([, { logFile }]) => path.dirname(logFile));
   return {
@@ -80,7 +80,7 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     bystanders: [await createPublisher(directApi)],
     healthApis: [...replicas.values()]
       .filter(({ name }) => name === 'pillar-api')
-      .map(({ url }) => createApiClient(url, secrets.adminToken, { timeoutMs: HTTP_LIMIT_MS })),
+      .map(({ url }) => createApiClient(url, secrets.adminToken, { timeoutMs: HTTP_TIMEOUT_MS })),
     witness: observer,
     directApi,
     services: [...replicas.values()],
@@ -104,10 +104,10 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
     port: -1,
     syncAlways: true,
     maxFileBytes: 4 * 1024 ** 3,
-    publicKeys: publicKeysOf(secrets.busNkeys),
+    publicKeys: getPublicKeys(secrets.busNkeys),
   });
-  const nats = owner.use(await startNatsCluster(withWitness(natsConfig) + SERVER_PINGS));
-  const merger = `user pillar-merger ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
+  const nats = owner.use(await startNatsCluster(addObserverUser(natsConfig) + SERVER_PING_CONFIG));
+  const merger = `user pillar-merger ${buildMergerAclRules(secrets.redisMergerPassword).join(' ')}`;
   const redis = owner.use(await startRedisWithSentinels(dir, [merger]));
   const kinds = { store: mongo.members, nats: nats.servers, redis: redis.servers, sentinel: redis.sentinels };
   const servers = Object.entries(kinds).flatMap(([kind, group]) =>
@@ -137,7 +137,7 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
 
 async function provisionStreams(dir: string, secrets: InstallationSecrets, NATS_URL: string): Promise<void> {
   const sizes = { EVENTS_MAX_MIB: '256', AUDIT_MAX_MIB: '1024' };
-  await provision(CHECKOUT, secrets, { NATS_URL, NATS_REPLICAS: '3', KMS_STATE: 'stream', ...sizes });
+  await provision(REPO_ROOT, secrets, { NATS_URL, NATS_REPLICAS: '3', KMS_STATE: 'stream', ...sizes });
   await using bus = await connectBus({
     servers: NATS_URL,
     user: 'provisioner',
@@ -146,7 +146,7 @@ async function provisionStreams(dir: string, secrets: InstallationSecrets, NATS_
     logger: { info() {}, warn: console.error, error: console.error },
   });
   await bus.provisionStreams({ replicas: 3, maxHookHistoryBytes: HOOK_DISK_MB * 2 ** 20 });
-  await runCommand(process.execPath, [path.join(CHECKOUT, 'scripts', 'kms-state.ts'), 'new'], {
+  await runCommand(process.execPath, [path.join(REPO_ROOT, 'scripts', 'kms-state.ts'), 'new'], {
     env: {
       NATS_URL,
       NATS_NKEY_SEED_FILE: secrets.busNkeyFiles['crypto-kms'],
@@ -158,7 +158,7 @@ async function provisionStreams(dir: string, secrets: InstallationSecrets, NATS_
 
 async function addMaster(api: ApiClient, redis: RedisWithSentinels, id: string) {
   const credentials = await registerMaster(api, id, []);
-  for (const server of redis.servers) await admitMaster(server, credentials);
+  for (const server of redis.servers) await createMasterRedisUser(server, credentials);
   const { redisUser: username, redisPassword: password, master, token } = credentials;
   const sentinels = redis.sentinels.map(({ host, port }) => ({ host, port }));
   const through = { sentinels, name: redis.name, sentinelPassword: redis.password };

@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { ServiceProcess } from '@colonnade/embedded';
-import { type FaultyHost, fillDisk, untilStoodDown } from '../../support/faulty-host.ts';
+import { type FaultyHost, fillDisk, waitUntilOutOfService } from '../../support/faulty-host.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import type { Choice } from '../schedule.ts';
+import type { FaultChoice } from '../schedule.ts';
 
 /** A fault that leaves processes running, although they cannot do their work. */
-export type Handicap = Choice & {
+export type Degradation = FaultChoice & {
   begin(): unknown;
   /** Resolves once every affected process has stopped taking work. */
   untilAvoided(): Promise<unknown>;
@@ -23,12 +23,12 @@ type Deps = {
 };
 
 /** Lists a wrong clock, a broken path to each kind of server, and a full disk for each hook-runner. */
-export function listHandicaps({ host, replicas, disks, isAvoided }: Deps): Handicap[] {
+export function listDegradations({ host, replicas, disks, isAvoided }: Deps): Degradation[] {
   const waitUntilDown = (...ids: string[]) =>
-    Promise.all(ids.map((id) => untilStoodDown(replicas.get(id) as ServiceProcess)));
+    Promise.all(ids.map((id) => waitUntilOutOfService(replicas.get(id) as ServiceProcess)));
   const waitUntilApiAvoided = () =>
     waitFor('the balancer to avoid pillar-api', () => isAvoided('pillar-api-2'), { limitMs: 60_000 });
-  const createPartition = (target: string, waitUntilAvoided: Handicap['untilAvoided']): Handicap => ({
+  const createPartition = (target: string, waitUntilAvoided: Degradation['untilAvoided']): Degradation => ({
     kind: 'partition',
     target,
     begin: () => host.linksTo(target).map((link) => link.stall()),
@@ -51,7 +51,7 @@ export function listHandicaps({ host, replicas, disks, isAvoided }: Deps): Handi
     ),
     ...Array.from(
       disks,
-      ([id, disk]): Handicap => ({
+      ([id, disk]): Degradation => ({
         kind: 'fill',
         target: id,
         begin: () => fillDisk(path.join(disk, 'filler')),

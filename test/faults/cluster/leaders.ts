@@ -4,7 +4,7 @@ import { Redis } from 'ioredis';
 import type { NatsCluster } from '../../support/nats-cluster.ts';
 import type { RedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { readStreamInfo } from '../checks/streams.ts';
-import { connectWitness } from '../witness.ts';
+import { connectNatsObserver } from '../witness.ts';
 
 /** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting the `excludedServer` server. */
 export async function findNatsLeader(
@@ -12,7 +12,7 @@ export async function findNatsLeader(
   excludedServer?: RunningServer,
 ): Promise<RunningServer | undefined> {
   const urls = nats.servers.filter((server) => server !== excludedServer).map(({ url }) => url);
-  const observer = await connectWitness(urls.join(','));
+  const observer = await connectNatsObserver(urls.join(','));
   const { cluster } = await readStreamInfo(observer, AUDIT_STREAM).finally(() => observer.close());
   return cluster?.leader ? nats.named(cluster.leader) : undefined;
 }

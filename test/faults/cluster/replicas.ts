@@ -4,14 +4,14 @@ import path from 'node:path';
 import { type InstallationSecrets, type ServiceProcess, startService } from '@colonnade/embedded';
 import { runCommand } from '@colonnade/embedded/servers';
 import {
-  bundleOf,
+  getBundlePath,
+  getProgramPath,
   PROGRAMS,
   type ProgramName,
-  programOf,
 } from '../../../packages/service-kit/src/programs.ts';
 import { waitFor } from '../../support/wait-for.ts';
 
-export const CHECKOUT = path.resolve(import.meta.dirname, '../../..');
+export const REPO_ROOT = path.resolve(import.meta.dirname, '../../..');
 
 /** Listed in the upgrade order from docs/operate/upgrade.md. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
@@ -30,9 +30,9 @@ type ReplicaOptions = {
 };
 
 /** An earlier release runs from its bundles, which start faster, or from its sources if it has none. */
-export function programIn(root: string, name: ProgramName): string {
-  if (root === CHECKOUT) return programOf(name);
-  const bundle = path.join(root, bundleOf(name));
+export function resolveReleaseProgram(root: string, name: ProgramName): string {
+  if (root === REPO_ROOT) return getProgramPath(name);
+  const bundle = path.join(root, getBundlePath(name));
   return existsSync(bundle) ? bundle : path.join(root, PROGRAMS[name]);
 }
 
@@ -59,7 +59,7 @@ export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposa
       replicas.set(id, owner.use(service));
     }
   }
-  await untilReady([...replicas.values()]);
+  await waitUntilReady([...replicas.values()]);
   return { replicas, auditLog };
 }
 
@@ -79,7 +79,7 @@ function commonEnv(dir: string, secrets: InstallationSecrets): Env {
 }
 
 /** @throws Error naming any process that is not ready, unless it is the standby for one that is */
-export async function checkReady(services: readonly ServiceProcess[]): Promise<true> {
+export async function assertReady(services: readonly ServiceProcess[]): Promise<true> {
   const states = await Promise.all(
     services.map(async ({ name, url }) => {
       const response = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(5000) });
@@ -93,14 +93,14 @@ export async function checkReady(services: readonly ServiceProcess[]): Promise<t
   return true;
 }
 
-/** Waits up to a minute for `checkReady`. */
-export async function untilReady(services: readonly ServiceProcess[]): Promise<void> {
-  await waitFor('the services to be ready', () => checkReady(services), { limitMs: 60_000, everyMs: 200 });
+/** Waits up to a minute for `assertReady`. */
+export async function waitUntilReady(services: readonly ServiceProcess[]): Promise<void> {
+  await waitFor('the services to be ready', () => assertReady(services), { limitMs: 60_000, everyMs: 200 });
 }
 
 /** Runs `scripts/provision.ts streams` from the Colonnade checkout in `root`. */
 export async function provision(root: string, secrets: InstallationSecrets, env: Env): Promise<void> {
-  await runCommand(process.execPath, [programIn(root, 'provision'), 'streams'], {
+  await runCommand(process.execPath, [resolveReleaseProgram(root, 'provision'), 'streams'], {
     env: { NATS_NKEY_SEED_FILE: secrets.busNkeyFiles.provisioner, ...env },
   });
 }

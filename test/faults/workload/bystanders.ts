@@ -3,10 +3,10 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { startWebhook } from '../../support/fake-webhook.ts';
-import { callTime, type History, noteAttempt } from '../history.ts';
+import { startFakeWebhook } from '../../support/fake-webhook.ts';
+import { getCallTime, type RunHistory, recordAttempt } from '../history.ts';
 
-export type Bystander = {
+export type BackgroundClient = {
   name: string;
   /** Does the client's work once, and says whether it was served. */
   attempt(): Promise<boolean>;
@@ -19,14 +19,14 @@ const PAUSE_MS = 2000;
 /** Health checks alone produce an audit record this often, twice over. */
 const RECORDS_EVERY_MS = 10_000;
 
-export async function runBystander(
-  { name, attempt }: Bystander,
-  history: History,
+export async function runBackgroundClient(
+  { name, attempt }: BackgroundClient,
+  history: RunHistory,
   stop: AbortSignal,
 ): Promise<void> {
   while (!stop.aborted) {
-    const call = callTime();
-    noteAttempt(history, name, call, await attempt().catch(() => false));
+    const call = getCallTime();
+    recordAttempt(history, name, call, await attempt().catch(() => false));
     await delay(PAUSE_MS, undefined, { signal: stop }).catch(() => {});
   }
 }
@@ -43,25 +43,25 @@ export async function callPlain(
   return toPlain(value ?? null) as Record<string, string>;
 }
 
-export const bearer = (token: string | undefined): Record<string, string> => ({
+export const toBearerHeaders = (token: string | undefined): Record<string, string> => ({
   authorization: `Bearer ${token}`,
 });
 
 /** Registers a service that publishes events over HTTP. */
-export async function createPublisher(api: ApiClient): Promise<Bystander> {
+export async function createPublisher(api: ApiClient): Promise<BackgroundClient> {
   await callPlain(api, 'POST /services', { id: 'shop', types: [{ type: 'order.placed' }] });
   const enrollment = await callPlain(api, 'POST /services/shop/enrolments');
   const secret = randomUUID().replaceAll('-', '').repeat(2);
-  const { key } = await callPlain(api, 'POST /identity/enrol', { secret }, bearer(enrollment.token));
+  const { key } = await callPlain(api, 'POST /identity/enrol', { secret }, toBearerHeaders(enrollment.token));
   return {
     name: 'the event publisher',
     async attempt() {
-      const { token } = await callPlain(api, 'POST /identity/token', undefined, bearer(key));
+      const { token } = await callPlain(api, 'POST /identity/token', undefined, toBearerHeaders(key));
       await callPlain(
         api,
         'POST /events',
         { id: randomUUID(), type: 'order.placed', data: {} },
-        bearer(token),
+        toBearerHeaders(token),
       );
       return true;
     },
@@ -71,11 +71,11 @@ export async function createPublisher(api: ApiClient): Promise<Bystander> {
 /** Starts the audit webhook's receiver. While its obstacle is raised, it rejects every request with 400. */
 export async function startAuditReceiver(
   owner: AsyncDisposableStack,
-): Promise<Bystander & Obstacle & { url: string }> {
+): Promise<BackgroundClient & Obstacle & { url: string }> {
   let isRejecting = false;
   let receivedMs = performance.now();
   const { url, taken } = owner.use(
-    await startWebhook((_ids, response) => {
+    await startFakeWebhook((_ids, response) => {
       // The records are not needed, and a long run has very many.
       taken.length = 0;
       if (isRejecting) response.writeHead(400).end();

@@ -1,6 +1,6 @@
 import type { ApiClient } from '@colonnade/embedded';
 import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
-import { writeEstate } from '../../support/stack.ts';
+import { createEstateWriter } from '../../support/stack.ts';
 import type { ValueId } from '../history.ts';
 
 /** A slot for one pillar, and the minions that can see it. */
@@ -20,15 +20,15 @@ export type Register = {
 
 export const MASTERS = ['m1', 'm2'] as const;
 /** A marker that appears only in secret values, so finding it anywhere else proves a leak. */
-export const canaryOf = (seed: number): string => `plaintext-canary-${seed.toString(36)}-äß`;
+export const buildCanary = (seed: number): string => `plaintext-canary-${seed.toString(36)}-äß`;
 
 const WEB1 = 'm1/web';
 const WEB2 = 'm2/web';
 /** The minion whose membership changes. */
-export const ROAMER = 'm1/roam';
-export const MEMBERSHIP = `member ${ROAMER}`;
-export const ROAM = ['c0', 'c1', 'c2', 'c3'] as const;
-export const MINIONS = [WEB1, WEB2, ROAMER] as const;
+export const ROAMING_MINION = 'm1/roam';
+export const MEMBERSHIP_KEY = `member ${ROAMING_MINION}`;
+export const ROAMER_COLLECTIONS = ['c0', 'c1', 'c2', 'c3'] as const;
+export const MINIONS = [WEB1, WEB2, ROAMING_MINION] as const;
 
 const root = { tgt_type: 'root' };
 const toMinionTarget = (name: string) => {
@@ -60,12 +60,12 @@ export const REGISTERS: readonly Register[] = [
   }),
 ];
 
-export const FIXED_START: ValueId = 'start';
+export const FIXED_INITIAL_VALUE: ValueId = 'start';
 
 /**
  * Builds the value for an ID. It contains every JSON type, and has the ID twice so that a torn value can be detected.
  */
-export function valueNamed(id: ValueId, canary: string | undefined): Value {
+export function buildRegisterValue(id: ValueId, canary: string | undefined): Value {
   const rest = { id, text: 'дежурный "24/7"\n', list: [null, true, { again: id }] };
   return {
     ...(fromPlain(rest) as Record<string, Value>),
@@ -77,21 +77,21 @@ export function valueNamed(id: ValueId, canary: string | undefined): Value {
 }
 
 /** @returns the value's ID, or undefined if the value is torn or was not written by this run */
-export function readValue(value: Value | undefined, canary: string | undefined): ValueId | undefined {
+export function parseValueId(value: Value | undefined, canary: string | undefined): ValueId | undefined {
   const id = (value as Record<string, Value> | null | undefined)?.id;
   if (typeof id !== 'string' || value === undefined) return undefined;
-  return valuesEqual(value, valueNamed(id, canary)) ? id : undefined;
+  return valuesEqual(value, buildRegisterValue(id, canary)) ? id : undefined;
 }
 
 /**
  * Creates the run's initial estate.
  * @returns the pid of each fixed register
  */
-export async function makeEstate(api: ApiClient): Promise<ReadonlyMap<string, string>> {
-  const write = writeEstate(api);
+export async function seedEstate(api: ApiClient): Promise<ReadonlyMap<string, string>> {
+  const write = createEstateWriter(api);
   await write.collection('tree');
   await write.collection('leaf', 'tree');
-  for (const id of ROAM) {
+  for (const id of ROAMER_COLLECTIONS) {
     await write.collection(id);
     await write.pillar({ tgt_type: 'collection', collection_id: id }, 'from', id);
   }
@@ -99,11 +99,15 @@ export async function makeEstate(api: ApiClient): Promise<ReadonlyMap<string, st
     const { master, minion_id } = toMinionTarget(name);
     await write.minion(master, minion_id, ['leaf']);
   }
-  const { master, minion_id } = toMinionTarget(ROAMER);
-  await write.minion(master, minion_id, [ROAM[0]]);
+  const { master, minion_id } = toMinionTarget(ROAMING_MINION);
+  await write.minion(master, minion_id, [ROAMER_COLLECTIONS[0]]);
   const pids = new Map<string, string>();
   for (const { key, target, name, fixed } of REGISTERS) {
-    if (fixed) pids.set(key, (await write.pillar(target, name, valueNamed(FIXED_START, undefined))).pid);
+    if (fixed)
+      pids.set(
+        key,
+        (await write.pillar(target, name, buildRegisterValue(FIXED_INITIAL_VALUE, undefined))).pid,
+      );
   }
   return pids;
 }

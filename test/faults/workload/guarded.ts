@@ -2,15 +2,15 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
 import type { ValueObject } from '@colonnade/value';
-import { writeEstate } from '../../support/stack.ts';
-import { type Bystander, bearer, callPlain, type Obstacle } from './bystanders.ts';
+import { createEstateWriter } from '../../support/stack.ts';
+import { type BackgroundClient, callPlain, type Obstacle, toBearerHeaders } from './bystanders.ts';
 
 export const GUARDED_MASTER = 'm3';
 const MINION = 'guarded';
 const ANY_VERSION = { 'if-match': '*' };
 const REASON = { 'colonnade-reason': 'The fault is over' };
 
-export type GuardedMinion = Bystander & { veto: Obstacle; protection: Obstacle };
+export type GuardedMinion = BackgroundClient & { veto: Obstacle; protection: Obstacle };
 
 /**
  * Creates a minion that gets its pillar from generations, and that first sends its inventory if it changed, as the Salt
@@ -21,7 +21,7 @@ export async function createGuardedMinion(
   bridge: BridgeClient,
   hooksDir: string,
 ): Promise<GuardedMinion> {
-  const write = writeEstate(api);
+  const write = createEstateWriter(api);
   await callPlain(
     api,
     `PUT /masters/${GUARDED_MASTER}`,
@@ -89,9 +89,9 @@ async function prepareProtection(api: ApiClient): Promise<Obstacle> {
     async remove() {
       const deletion = 'DELETE /protections/guard?propose=true';
       const proposal = `/proposals/${(await callPlain(api, deletion, undefined, { ...ANY_VERSION, ...REASON })).id}`;
-      const { digest } = await callPlain(api, `GET ${proposal}/effects`, undefined, bearer(token));
-      await callPlain(api, `POST ${proposal}/approve`, { digest }, bearer(token));
-      await callPlain(api, `POST ${proposal}/apply`, undefined, bearer(token));
+      const { digest } = await callPlain(api, `GET ${proposal}/effects`, undefined, toBearerHeaders(token));
+      await callPlain(api, `POST ${proposal}/approve`, { digest }, toBearerHeaders(token));
+      await callPlain(api, `POST ${proposal}/apply`, undefined, toBearerHeaders(token));
     },
   };
 }

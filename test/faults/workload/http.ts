@@ -1,26 +1,33 @@
 import { randomUUID } from 'node:crypto';
-import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
-import { findTraces } from '../../support/search-traces.ts';
-import { callTime, count, type History, noteAttempt, returnTime, violate } from '../history.ts';
+import type { ApiClient, ApiClientResponse } from '@colonnade/embedded';
+import { findSecretLeaks } from '../../support/search-traces.ts';
+import {
+  getCallTime,
+  getReturnTime,
+  incrementCount,
+  type RunHistory,
+  recordAttempt,
+  recordViolation,
+} from '../history.ts';
 
 /** The outcome of a request: applied, definitely not applied, or unknown. */
-export type Sent = { call: number; return: number; auditId: string } & (
-  | { outcome: 'ok'; answer: ApiAnswer }
+export type SendResult = { call: number; return: number; auditId: string } & (
+  | { outcome: 'ok'; answer: ApiClientResponse }
   | { outcome: 'refused'; status: number; code: string; isHeld: boolean }
   | { outcome: 'unknown' }
 );
 
-export type Send = (
+export type SendRequest = (
   method: string,
   route: string,
   body?: Parameters<ApiClient['send']>[2],
   headers?: Record<string, string>,
-) => Promise<Sent>;
+) => Promise<SendResult>;
 
 /** A request counts as hung after twice the sum of its five-second deadline and the longest pause. */
 const HANG_THRESHOLD_MS = 20_000;
 /** Clients wait just long enough to detect a hung request. */
-export const HTTP_LIMIT_MS = HANG_THRESHOLD_MS + 1000;
+export const HTTP_TIMEOUT_MS = HANG_THRESHOLD_MS + 1000;
 
 /**
  * These statuses are expected when the client's view is out of date. The workload sends only valid requests, so any
@@ -35,35 +42,35 @@ function describeRequestKind(method: string, route: string): string {
 }
 
 /** Returns a function that calls pillar-api and classifies the outcome. Every request gets its own Audit-ID. */
-export function createSender(api: Pick<ApiClient, 'send'>, history: History, canary: string): Send {
+export function createSender(api: Pick<ApiClient, 'send'>, history: RunHistory, canary: string): SendRequest {
   return async (method, route, body, headers = {}) => {
     const auditId = randomUUID();
-    const call = callTime();
+    const call = getCallTime();
     const response = await api
       .send(method, route, body, { ...headers, 'audit-id': auditId })
       .catch(() => undefined);
-    const times = { call, return: returnTime(), auditId };
+    const times = { call, return: getReturnTime(), auditId };
     // A refusal may come before the part that is broken, so it counts as neither.
     const status = response?.status ?? 500;
     if (!EXPECTED_REFUSAL_STATUSES.has(status))
-      noteAttempt(history, describeRequestKind(method, route), call, status < 500);
+      recordAttempt(history, describeRequestKind(method, route), call, status < 500);
     if (times.return - call > HANG_THRESHOLD_MS * 1000)
-      violate(history, 'hanging', `${method} ${route}, Audit-ID ${auditId}`);
+      recordViolation(history, 'hanging', `${method} ${route}, Audit-ID ${auditId}`);
     if (response === undefined) {
-      count(history.refusals, 'http: no answer');
+      incrementCount(history.refusals, 'http: no answer');
       return { ...times, outcome: 'unknown' };
     }
     if (response.status < 300) return { ...times, outcome: 'ok', answer: response };
     const problem = response.value as Record<string, unknown> | undefined;
     const code = String(problem?.code);
-    count(history.refusals, `http: ${response.status} ${code}`);
+    incrementCount(history.refusals, `http: ${response.status} ${code}`);
     const text =
       JSON.stringify(response.value, (_, value) => (typeof value === 'bigint' ? String(value) : value)) ?? '';
-    for (const trace of findTraces('an HTTP error', Buffer.from(text), [canary]))
-      violate(history, 'leak', trace);
+    for (const trace of findSecretLeaks('an HTTP error', Buffer.from(text), [canary]))
+      recordViolation(history, 'leak', trace);
     // A temporary fault must be reported as a 503 with Retry-After.
     if (response.status >= 500 && (response.status !== 503 || !response.headers.has('retry-after'))) {
-      violate(
+      recordViolation(
         history,
         'wrong refusal',
         `${method} ${route}: ${response.status} ${code}, Audit-ID ${auditId}`,
@@ -71,7 +78,7 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
     }
     if (response.status >= 500 || code === 'in_flight') return { ...times, outcome: 'unknown' };
     if (!EXPECTED_REFUSAL_STATUSES.has(response.status)) {
-      violate(history, 'wrong refusal', `${method} ${route}: ${response.status} ${text}`);
+      recordViolation(history, 'wrong refusal', `${method} ${route}: ${response.status} ${text}`);
     }
     return {
       ...times,

@@ -1,27 +1,34 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type BridgeReply, ColonnadeError } from '@colonnade/contracts';
-import type { AskBridge } from '@colonnade/embedded';
+import type { RequestPillar } from '@colonnade/embedded';
 import type { Value } from '@colonnade/value';
 import type { Random } from '../../support/random.ts';
-import { findTraces } from '../../support/search-traces.ts';
+import { findSecretLeaks } from '../../support/search-traces.ts';
 import {
   ABSENT,
-  callTime,
-  count,
-  type History,
-  noteAttempt,
-  returnTime,
+  getCallTime,
+  getReturnTime,
+  incrementCount,
+  type RunHistory,
+  recordAttempt,
+  recordViolation,
   type ValueId,
-  violate,
 } from '../history.ts';
-import { MEMBERSHIP, MINIONS, REGISTERS, ROAM, ROAMER, readValue } from './estate.ts';
+import {
+  MEMBERSHIP_KEY,
+  MINIONS,
+  parseValueId,
+  REGISTERS,
+  ROAMER_COLLECTIONS,
+  ROAMING_MINION,
+} from './estate.ts';
 
 export type MasterOptions = {
   client: number;
   master: string;
   random: Random;
-  ask: AskBridge;
-  history: History;
+  ask: RequestPillar;
+  history: RunHistory;
   canary: string;
   stop: AbortSignal;
   /** The longest pause between two requests. */
@@ -45,26 +52,26 @@ export async function runMaster(options: MasterOptions): Promise<void> {
   const { random, stop, master } = options;
   const minions = MINIONS.filter((name) => name.startsWith(`${master}/`));
   while (!stop.aborted) {
-    await askOnce(options, random.pick(minions));
+    await requestPillar(options, random.pick(minions));
     await delay(1 + random.below(options.pauseMs ?? PAUSE_MS), undefined, { signal: stop }).catch(() => {});
   }
 }
 
 /** @returns whether the pillar arrived */
-export async function askOnce(options: MasterOptions, minion: string): Promise<boolean> {
+export async function requestPillar(options: MasterOptions, minion: string): Promise<boolean> {
   const { history, canary, ask, ttlMs } = options;
   const minionId = minion.slice(minion.indexOf('/') + 1);
-  const call = callTime();
+  const call = getCallTime();
   const reply = await withTimeout(ask({ minionId, pillarenv: 'auto', ttlMs }), ttlMs + GRACE_MS).catch(
     (error) => {
       const code = error instanceof ColonnadeError ? error.code : 'internal';
-      count(history.refusals, `bridge client: ${code}`);
-      if (code === 'internal') violate(history, 'wrong reply', String(error));
+      incrementCount(history.refusals, `bridge client: ${code}`);
+      if (code === 'internal') recordViolation(history, 'wrong reply', String(error));
       return undefined;
     },
   );
-  const end = returnTime();
-  noteAttempt(history, `the pillar of ${minion}`, call, reply?.ok === true);
+  const end = getReturnTime();
+  recordAttempt(history, `the pillar of ${minion}`, call, reply?.ok === true);
   if (reply === undefined) return false;
   if (!reply.ok) {
     recordRefusal(history, reply.error, canary);
@@ -77,20 +84,20 @@ export async function askOnce(options: MasterOptions, minion: string): Promise<b
 }
 
 function recordRefusal(
-  history: History,
+  history: RunHistory,
   { code, message }: { code: string; message: string },
   canary: string,
 ): void {
-  count(history.refusals, `bridge: ${code}`);
+  incrementCount(history.refusals, `bridge: ${code}`);
   if (!RETRYABLE_CODES.has(code))
-    violate(history, 'wrong refusal', `a merge failed with ${code}: ${message}`);
-  for (const trace of findTraces('a bridge error', Buffer.from(message), [canary]))
-    violate(history, 'leak', trace);
+    recordViolation(history, 'wrong refusal', `a merge failed with ${code}: ${message}`);
+  for (const trace of findSecretLeaks('a bridge error', Buffer.from(message), [canary]))
+    recordViolation(history, 'leak', trace);
 }
 
 /** Reads each register's value from a merged pillar. Any name that the minion should not see is a violation. */
 function readPillar(
-  history: History,
+  history: RunHistory,
   minion: string,
   reply: Extract<BridgeReply, { ok: true }>,
   canary: string,
@@ -100,20 +107,20 @@ function readPillar(
   const expected = REGISTERS.filter(({ seenBy }) => seenBy.includes(minion));
   for (const { key, name, isSecret } of expected) {
     const value = pillar[name];
-    const id = value === undefined ? ABSENT : readValue(value, isSecret ? canary : undefined);
-    if (id === undefined) violate(history, 'torn value', `${key} in a pillar of ${minion}`);
+    const id = value === undefined ? ABSENT : parseValueId(value, isSecret ? canary : undefined);
+    if (id === undefined) recordViolation(history, 'torn value', `${key} in a pillar of ${minion}`);
     else seen.set(key, id);
   }
   const names = new Set(expected.map(({ name }) => name));
-  if (minion === ROAMER) {
+  if (minion === ROAMING_MINION) {
     names.add('from');
     const from = pillar.from;
-    if (typeof from !== 'string' || !(ROAM as readonly string[]).includes(from)) {
-      violate(history, 'partial pillar', `the pillar of ${minion} has no value from any collection`);
-    } else seen.set(MEMBERSHIP, from);
+    if (typeof from !== 'string' || !(ROAMER_COLLECTIONS as readonly string[]).includes(from)) {
+      recordViolation(history, 'partial pillar', `the pillar of ${minion} has no value from any collection`);
+    } else seen.set(MEMBERSHIP_KEY, from);
   }
   for (const name of Object.keys(pillar)) {
-    if (!names.has(name)) violate(history, 'foreign pillar', `${minion} was given ${name}`);
+    if (!names.has(name)) recordViolation(history, 'foreign pillar', `${minion} was given ${name}`);
   }
   return seen;
 }

@@ -3,15 +3,29 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Value } from '@colonnade/value';
 import { fromPlain } from '@colonnade/value';
 import type { Random } from '../../support/random.ts';
-import { ABSENT, type History, type Operation, type ValueId, violate } from '../history.ts';
-import { MEMBERSHIP, REGISTERS, type Register, ROAM, ROAMER, readValue, valueNamed } from './estate.ts';
-import type { Send, Sent } from './http.ts';
+import {
+  ABSENT,
+  type RegisterOperation,
+  type RunHistory,
+  recordViolation,
+  type ValueId,
+} from '../history.ts';
+import {
+  buildRegisterValue,
+  MEMBERSHIP_KEY,
+  parseValueId,
+  REGISTERS,
+  type Register,
+  ROAMER_COLLECTIONS,
+  ROAMING_MINION,
+} from './estate.ts';
+import type { SendRequest, SendResult } from './http.ts';
 
 export type WriterOptions = {
   client: number;
   random: Random;
-  send: Send;
-  history: History;
+  send: SendRequest;
+  history: RunHistory;
   canary: string;
   /** The pid of each fixed register. */
   fixed: ReadonlyMap<string, string>;
@@ -22,7 +36,7 @@ export type WriterOptions = {
 
 /** The pillar that a register currently holds. */
 type CurrentPillar = { pid: string; etag: string; id: ValueId };
-type OkResult = Extract<Sent, { outcome: 'ok' }>;
+type OkResult = Extract<SendResult, { outcome: 'ok' }>;
 
 const PAUSE_MS = 15;
 const RETRIES = 3;
@@ -48,8 +62,8 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
 
   const recordOperation = (
     key: string,
-    result: Sent,
-    change: Pick<Operation, 'kind' | 'expect' | 'value'>,
+    result: SendResult,
+    change: Pick<RegisterOperation, 'kind' | 'expect' | 'value'>,
     pid?: string,
   ) => {
     // Unlike other refusals, a protection's says nothing about the register's value.
@@ -93,9 +107,9 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
     history.keyOf.set(view.pid, register.key);
     if (register.isSecret)
       return { pid: view.pid, etag: view.etag, id: history.secretOf.get(view.pid) ?? ABSENT };
-    const id = readValue(view.value, undefined);
+    const id = parseValueId(view.value, undefined);
     if (id === undefined) {
-      violate(history, 'torn value', `a read of ${register.key}`);
+      recordViolation(history, 'torn value', `a read of ${register.key}`);
       return undefined;
     }
     recordRead(id);
@@ -105,7 +119,7 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
   const create = async (register: Register): Promise<void> => {
     const id = newId();
     const { target, name, isSecret } = register;
-    const body = { ...target, name, value: valueNamed(id, getCanary(register)), is_secret: isSecret };
+    const body = { ...target, name, value: buildRegisterValue(id, getCanary(register)), is_secret: isSecret };
     const headers: Record<string, string> = random.chance(0.5) ? { 'idempotency-key': randomUUID() } : {};
     let result = await send('POST', '/pillars', body, headers);
     const { call } = result;
@@ -124,7 +138,7 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
 
   const update = async (register: Register, pillar: CurrentPillar): Promise<void> => {
     const id = newId();
-    const body = { value: valueNamed(id, undefined) };
+    const body = { value: buildRegisterValue(id, undefined) };
     const result = await send('PUT', `/pillars/${pillar.pid}`, body, { 'if-match': pillar.etag });
     recordOperation(register.key, result, { kind: 'cas', expect: pillar.id, value: id }, pillar.pid);
   };
@@ -143,9 +157,9 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
       stages: ['RequestReceived', 'ResponseComplete'],
       what: `a reveal of ${register.key}`,
     });
-    const id = readValue((result.answer.value as { value: Value }).value, canary);
+    const id = parseValueId((result.answer.value as { value: Value }).value, canary);
     if (id === undefined) {
-      violate(history, 'torn value', `a reveal of ${register.key}`);
+      recordViolation(history, 'torn value', `a reveal of ${register.key}`);
       return undefined;
     }
     history.secretOf.set(pillar.pid, id);
@@ -166,21 +180,21 @@ function createActions({ client, random, send, history, canary, fixed }: WriterO
     },
     /** Moves the roaming minion to another collection. */
     async move(): Promise<void> {
-      const [master, minion] = ROAMER.split('/');
+      const [master, minion] = ROAMING_MINION.split('/');
       const route = `/masters/${master}/minions/${minion}`;
       const result = await send('GET', route);
       if (result.outcome !== 'ok') return;
       const current = result.answer.value as { collections: string[]; etag: string };
-      recordOperation(MEMBERSHIP, result, {
+      recordOperation(MEMBERSHIP_KEY, result, {
         kind: 'read',
         expect: ABSENT,
         value: current.collections[0] ?? ABSENT,
       });
-      const collection = random.pick(ROAM);
+      const collection = random.pick(ROAMER_COLLECTIONS);
       const moved = await send('PUT', route, fromPlain({ collections: [collection] }), {
         'if-match': current.etag,
       });
-      recordOperation(MEMBERSHIP, moved, { kind: 'set', expect: ABSENT, value: collection });
+      recordOperation(MEMBERSHIP_KEY, moved, { kind: 'set', expect: ABSENT, value: collection });
     },
   };
 }

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { createFaultyHost } from '../../support/faulty-host.ts';
-import { stackForTests, writeEstate } from '../../support/stack.ts';
+import { createEstateWriter, startTestStack } from '../../support/stack.ts';
 import { tempDir } from '../../support/temp.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { type MasterHost, type Pillar, startMasterHost } from './master-host.ts';
-import { createSites, secretOf } from './sites.ts';
+import { createSites, getSiteSecret } from './sites.ts';
 
-export type Minion = { id: string; site: string; host: MasterHost };
+export type FleetMinion = { id: string; site: string; host: MasterHost };
 export type Fleet = Awaited<ReturnType<typeof startFleet>>;
 
-export const PATIENTLY = { limitMs: 120_000, everyMs: 300 };
+export const LONG_WAIT = { limitMs: 120_000, everyMs: 300 };
 const POLLS_PER_CLOCK_JUMP = 50;
 const MASTER = 'm1';
 
@@ -19,7 +19,7 @@ async function startServers(owner: AsyncDisposableStack) {
   const dir = owner.use(await tempDir('fleet')).path;
   const clock = owner.use(await createFaultyHost(dir, {}));
   const env = { ...clock.env, GENERATION_DEBOUNCE_MS: '50', REQUEST_BUDGET_MS: '30000' };
-  const { api, stack, addMaster } = owner.use(await stackForTests({ env }));
+  const { api, stack, addMaster } = owner.use(await startTestStack({ env }));
   const servers = {
     api,
     apiUrl: stack.api.url,
@@ -44,12 +44,12 @@ export async function startFleet(owner: AsyncDisposableStack) {
   const servers = await startServers(owner);
   const { api, hosts } = servers;
   const pids = await createSites(api);
-  const minions = new Map<string, Minion>();
+  const minions = new Map<string, FleetMinion>();
   const releases = new Map<string, string>();
   const eventLog: string[] = [];
 
-  function assertPillar({ id, site }: Minion, { colonnade: _, ...pillar }: Pillar): void {
-    const predicted = { vpn: secretOf(site), release: releases.get(site) ?? 'first' };
+  function assertPillar({ id, site }: FleetMinion, { colonnade: _, ...pillar }: Pillar): void {
+    const predicted = { vpn: getSiteSecret(site), release: releases.get(site) ?? 'first' };
     assert.deepEqual({ id, ...pillar }, { id, ...predicted });
   }
   return {
@@ -57,7 +57,7 @@ export async function startFleet(owner: AsyncDisposableStack) {
     story: eventLog,
     minions: () => [...minions.values()],
     /** Starts a minion, or restarts it with these grains and this master. Unless it fails, its pillar must be right. */
-    async boot(minion: Minion, { mayBeStale = false } = {}): Promise<Pillar> {
+    async boot(minion: FleetMinion, { mayBeStale = false } = {}): Promise<Pillar> {
       const { id, site, host } = minion;
       eventLog.push(`${id} in ${site} asks ${host.name}`);
       if (!minions.has(id))
@@ -68,7 +68,7 @@ export async function startFleet(owner: AsyncDisposableStack) {
       if (pillar._errors === undefined && !mayBeStale) assertPillar(minion, pillar);
       return pillar;
     },
-    async remove({ id, host }: Minion, deletedIn: 'Salt' | 'both'): Promise<void> {
+    async remove({ id, host }: FleetMinion, deletedIn: 'Salt' | 'both'): Promise<void> {
       eventLog.push(`${id} is deleted in ${deletedIn}`);
       minions.delete(id);
       await host.disconnect(id);
@@ -76,11 +76,15 @@ export async function startFleet(owner: AsyncDisposableStack) {
       if (deletedIn === 'Salt') return;
       const send = () =>
         api.send('DELETE', `/masters/${MASTER}/minions/${id}`, undefined, { 'if-match': '*' });
-      await waitFor(`${id} to be deleted`, async () => [204, 404].includes((await send()).status), PATIENTLY);
+      await waitFor(`${id} to be deleted`, async () => [204, 404].includes((await send()).status), LONG_WAIT);
     },
     async write(site: string): Promise<void> {
       const release = `release ${eventLog.push(`${site} gets a new release`)}`;
-      await waitFor(release, () => writeEstate(api).update(String(pids.get(site)), release), PATIENTLY);
+      await waitFor(
+        release,
+        () => createEstateWriter(api).update(String(pids.get(site)), release),
+        LONG_WAIT,
+      );
       releases.set(site, release);
     },
     /** Waits until each minion has the right pillar in memory, without making any of them ask. */
@@ -92,7 +96,7 @@ export async function startFleet(owner: AsyncDisposableStack) {
         for (const minion of minions.values()) assertPillar(minion, await minion.host.held(minion.id));
         return true;
       };
-      await waitFor('the fleet to settle', isSettled, PATIENTLY).catch((cause) => {
+      await waitFor('the fleet to settle', isSettled, LONG_WAIT).catch((cause) => {
         throw new Error([...eventLog.slice(-20), ...hosts.map((host) => host.log())].join('\n'), { cause });
       });
     },

@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
-import { untilBack } from '../../support/faulty-host.ts';
-import { generatedCases } from '../../support/generated-cases.ts';
-import { watchHealth } from '../../support/health.ts';
+import { waitUntilBackInService } from '../../support/faulty-host.ts';
+import { getCaseCount } from '../../support/generated-cases.ts';
+import { createHealthClient } from '../../support/health.ts';
 import { skipWithoutSalt } from '../../support/python.ts';
 import { createRandom } from '../../support/random.ts';
 import { seed } from '../../support/seed.ts';
 import { skipWithout } from '../../support/servers.ts';
 import { waitFor } from '../../support/wait-for.ts';
-import { type Fleet, type Minion, PATIENTLY, startFleet } from './fleet.ts';
+import { type Fleet, type FleetMinion, LONG_WAIT, startFleet } from './fleet.ts';
 import { SITES } from './sites.ts';
 
 const skip = (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
 const PARTS = ['merger', 'api', 'kms', 'redis'] as const;
-const ROUNDS = generatedCases(24, PARTS.length);
+const ROUNDS = getCaseCount(24, PARTS.length);
 
 describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout: 1_800_000 }, () => {
   const resources = new AsyncDisposableStack();
@@ -23,47 +23,47 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
   let minionCount = 0;
 
   const pickMinion = () => random.pick(fleet.minions());
-  const placeRandomly = (id: string): Minion => ({
+  const placeRandomly = (id: string): FleetMinion => ({
     id,
     site: random.pick(SITES),
     host: random.pick(fleet.hosts),
   });
   const newMinion = () => placeRandomly(`web-${++minionCount}`);
-  const serve = async (minion: Minion) => assert.equal((await fleet.boot(minion))._errors, undefined);
+  const serve = async (minion: FleetMinion) => assert.equal((await fleet.boot(minion))._errors, undefined);
 
   async function withOutage(part: (typeof PARTS)[number], work: () => Promise<void>): Promise<void> {
     const server = part === 'merger' ? fleet.stack.mergers[0] : fleet.stack[part];
     fleet.story.push(`${part} stops`);
     await server?.kill('SIGTERM');
     await work().finally(() => server?.restart());
-    await untilBack(fleet.stack.api);
+    await waitUntilBackInService(fleet.stack.api);
     fleet.story.push(`${part} is back`);
   }
 
   async function runRandomEvents(steps: number, down?: (typeof PARTS)[number]): Promise<void> {
     // Without pillar-api, a master can't replace the other one's inventory, so only a retry can correct the pillar.
-    const boot = (minion: Minion) => fleet.boot(minion, { mayBeStale: down === 'api' });
-    const replace = async (old: Minion, next: Minion) => {
+    const boot = (minion: FleetMinion) => fleet.boot(minion, { mayBeStale: down === 'api' });
+    const replace = async (old: FleetMinion, next: FleetMinion) => {
       await fleet.remove(old, down === 'api' || random.chance(0.3) ? 'Salt' : 'both');
       await boot(next);
     };
     const events = [
-      (minion: Minion) => boot(minion),
-      (minion: Minion) => boot(placeRandomly(minion.id)),
-      (minion: Minion) => boot({ ...minion, host: random.pick(fleet.hosts) }),
-      (minion: Minion) => replace(minion, minion),
-      (minion: Minion) => replace(minion, newMinion()),
-      ...(down === 'api' ? [] : [(minion: Minion) => fleet.write(minion.site)]),
+      (minion: FleetMinion) => boot(minion),
+      (minion: FleetMinion) => boot(placeRandomly(minion.id)),
+      (minion: FleetMinion) => boot({ ...minion, host: random.pick(fleet.hosts) }),
+      (minion: FleetMinion) => replace(minion, minion),
+      (minion: FleetMinion) => replace(minion, newMinion()),
+      ...(down === 'api' ? [] : [(minion: FleetMinion) => fleet.write(minion.site)]),
     ];
     for (let step = 0; step < steps; step++) await random.pick(events)(pickMinion());
   }
 
   before(async () => {
     fleet = await startFleet(resources);
-    for (let count = 0; count < generatedCases(6, 2); count++)
+    for (let count = 0; count < getCaseCount(6, 2); count++)
       for (const host of fleet.hosts) {
         const minion = { ...newMinion(), host };
-        await waitFor('a first pillar', async () => !(await fleet.boot(minion))._errors, PATIENTLY);
+        await waitFor('a first pillar', async () => !(await fleet.boot(minion))._errors, LONG_WAIT);
       }
   });
   after(() => resources.disposeAsync());
@@ -121,8 +121,8 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
     const { plain, stack } = fleet;
     await writeFile(plain.inventoryTokenFile, 'wrong');
     assert.ok((await fleet.boot({ id: 'unlucky', site: 'ber', host: plain }))._errors);
-    const { lines, warnings } = watchHealth(stack.api.url, stack.secrets.adminToken);
+    const { lines, warnings } = createHealthClient(stack.api.url, stack.secrets.adminToken);
     const isNamed = async () => `${await lines()}${await warnings()}`.includes('unlucky');
-    await waitFor('health to name it', isNamed, PATIENTLY);
+    await waitFor('health to name it', isNamed, LONG_WAIT);
   });
 });

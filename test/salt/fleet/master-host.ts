@@ -4,12 +4,17 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ApiClient, MasterCredentials } from '@colonnade/embedded';
-import { CHECKOUT } from '../../faults/cluster/replicas.ts';
+import { REPO_ROOT } from '../../faults/cluster/replicas.ts';
 import { ensureVenv } from '../../support/python.ts';
 
 export type Pillar = { [name: string]: unknown; _errors?: string[] };
 export type MasterHost = Awaited<ReturnType<typeof startMasterHost>>;
-export type Servers = { api: ApiClient; apiUrl: string; redisPort: number; credentials: MasterCredentials };
+export type FleetServers = {
+  api: ApiClient;
+  apiUrl: string;
+  redisPort: number;
+  credentials: MasterCredentials;
+};
 
 type HostOptions = {
   /** The checkout that the Salt module comes from. */
@@ -21,8 +26,8 @@ type HostOptions = {
 /** Starts `master_host.py` in a new folder, whose name becomes the host's. */
 export async function startMasterHost(
   dir: string,
-  servers: Servers,
-  { release = CHECKOUT, bridgeKey }: HostOptions = {},
+  servers: FleetServers,
+  { release = REPO_ROOT, bridgeKey }: HostOptions = {},
 ) {
   const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
   const keys = path.join(dir, 'minions');
@@ -75,7 +80,11 @@ export async function startMasterHost(
   };
 }
 
-async function configure(dir: string, { api, apiUrl, redisPort, credentials }: Servers, bridgeKey?: string) {
+async function configure(
+  dir: string,
+  { api, apiUrl, redisPort, credentials }: FleetServers,
+  bridgeKey?: string,
+) {
   const { master, token, redisUser, redisPassword } = credentials;
   const id = path.basename(dir);
   const saveToken = async (name: string, route: string, body: Record<string, string>) => {

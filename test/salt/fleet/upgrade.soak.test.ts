@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
-import { admitMaster, registerMaster } from '@colonnade/embedded';
-import { CHECKOUT, untilReady } from '../../faults/cluster/replicas.ts';
+import { createMasterRedisUser, registerMaster } from '@colonnade/embedded';
+import { REPO_ROOT, waitUntilReady } from '../../faults/cluster/replicas.ts';
 import { skipWithoutSalt } from '../../support/python.ts';
 import { skipWithout } from '../../support/servers.ts';
 import { tempDir } from '../../support/temp.ts';
 import { waitFor } from '../../support/wait-for.ts';
 import { startInstallation } from '../../upgrade/installation.ts';
 import { installRelease, RELEASES } from '../../upgrade/release.ts';
-import { PATIENTLY } from './fleet.ts';
+import { LONG_WAIT } from './fleet.ts';
 import { startMasterHost } from './master-host.ts';
-import { createSites, SITES, secretOf } from './sites.ts';
+import { createSites, getSiteSecret, SITES } from './sites.ts';
 
 const skip = (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
 
@@ -26,7 +26,7 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
   const { system, replicas, redis, select } = await startInstallation({ dir, release, storeUrl }, owner);
   const api = system.directApi;
   const credentials = await registerMaster(api, 'm1', []);
-  await admitMaster(redis, credentials);
+  await createMasterRedisUser(redis, credentials);
   await createSites(api);
   const servers = {
     api,
@@ -43,16 +43,16 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
   for (const merger of listProcesses('pillar-merger')) await merger.kill('SIGTERM');
   assert.ok((await current.connect(current.name, 'ber'))._errors);
   for (const merger of listProcesses('pillar-merger')) await merger.restart();
-  await waitFor('a retry', async () => (await current.held(current.name)).vpn, PATIENTLY);
+  await waitFor('a retry', async () => (await current.held(current.name)).vpn, LONG_WAIT);
 
-  for (const version of [CHECKOUT, release])
+  for (const version of [REPO_ROOT, release])
     for (const service of ['pillar-api', 'pillar-merger']) {
       await select(version);
       for (const replica of listProcesses(service)) await replica.restart();
-      await untilReady([...replicas.values()]);
+      await waitUntilReady([...replicas.values()]);
       // The first request of each round uses the note from the round before.
       for (const host of [old, current])
         for (const site of [...SITES, 'ber'])
-          assert.equal((await host.connect(host.name, site)).vpn, secretOf(site), host.log());
+          assert.equal((await host.connect(host.name, site)).vpn, getSiteSecret(site), host.log());
     }
 });

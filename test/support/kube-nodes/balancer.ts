@@ -2,13 +2,13 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 type Address = { host: string; port: number };
-export type Balancer = AsyncDisposable & { port: number };
+export type TcpBalancer = AsyncDisposable & { port: number };
 
 /** Starts a local TCP load balancer that forwards each connection to the next server that accepts it. */
-export async function startBalancer(
+export async function startTcpBalancer(
   targets: readonly Address[],
   listen: Address = { host: '127.0.0.1', port: 0 },
-): Promise<Balancer> {
+): Promise<TcpBalancer> {
   const openSockets = new Set<Socket>();
   let nextIndex = 0;
   const trackSocket = (socket: Socket) => {

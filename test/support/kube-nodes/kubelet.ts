@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
-import { nextBackOffMs, parseStaticPod, SCAN_MS, type StaticPod, WantedPods } from './static-pods.ts';
+import { DesiredPods, nextBackOffMs, parseStaticPod, SCAN_MS, type StaticPod } from './static-pods.ts';
 
 type RunningPod = { pid: number; started: string; uid: string; graceMs: number; stopping: boolean };
 
@@ -21,7 +21,7 @@ const stateFile = path.join(state, 'running.json');
 
 /** Containers outlive the kubelet, so take over those that an earlier one started. */
 const running = new Map<string, RunningPod>(readState());
-const desiredPods = new WantedPods();
+const desiredPods = new DesiredPods();
 /** The latest crash of each pod, by UID. It outlasts the manifest, but not the kubelet. */
 const crashes = new Map<string, { atMs: number; waitMs: number }>();
 let scannedAtMs = Number.NEGATIVE_INFINITY;

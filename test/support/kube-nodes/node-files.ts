@@ -12,7 +12,7 @@ export const PLAIN_USER = 'rotator';
  * Creates a node's files: its own /etc with users and an empty control plane, and the keys for its sshd.
  * @returns the host keys, each as a known_hosts line without the host name
  */
-export async function makeNodeFiles(dir: string, authorizedKey: string): Promise<string[]> {
+export async function createNodeFiles(dir: string, authorizedKey: string): Promise<string[]> {
   const etc = path.join(dir, 'etc');
   await mkdir(dir, { recursive: true });
   await cp('/etc', etc, { recursive: true, dereference: false, verbatimSymlinks: true });

@@ -5,12 +5,12 @@ import { cp, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { type Child, startChild } from '@colonnade/embedded/servers';
-import { makeAuthority } from '../certificates.ts';
+import { createTestAuthority } from '../certificates.ts';
 import { findKube } from '../find-kube.ts';
 import { type TempDir, tempDir } from '../temp.ts';
 import { waitFor } from '../wait-for.ts';
 import { type Network, startNetwork } from './network.ts';
-import { makeNodeFiles } from './node-files.ts';
+import { createNodeFiles } from './node-files.ts';
 
 const run = promisify(execFile);
 const PORT = 6443;
@@ -90,7 +90,7 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
   const nodes: TestNode[] = [];
   for (let number = 1; number <= count; number += 1) {
     const dir = path.join(temp.path, `node-${number}`);
-    const hostKeys = await makeNodeFiles(dir, shared.authorizedKey);
+    const hostKeys = await createNodeFiles(dir, shared.authorizedKey);
     const address = network.address(number);
     const extraFiles = typeof pki === 'function' ? pki(setupResult) : pki;
     await copyPki(dir, shared, { name: `node-${number}`, address, more: extraFiles });
@@ -127,15 +127,15 @@ const CGROUPS = '/sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup';
 const formatCgroupRoots = (controllers: readonly string[]) =>
   [CGROUPS, ...controllers.map((name) => `/sys/fs/cgroup/${name}`)].join(' ');
 /** @param controllers more hierarchies to have a group in, if this machine has cgroup v1 */
-export const inOwnCgroup = (
+export const buildEnterCgroupScript = (
   controllers: readonly string[] = [],
 ): string => `for root in ${formatCgroupRoots(controllers)}; do
   [ -e $root/cgroup.procs ] || continue
   mkdir -p $root/$0 && echo $$ >$root/$0/cgroup.procs
 done
 exec "$@"`;
-/** Removes the control group that `inOwnCgroup` created. Its killed processes may take a moment to exit. */
-export const removeCgroup = (
+/** Removes the control group that `buildEnterCgroupScript` created. Its killed processes may take a moment to exit. */
+export const buildRemoveCgroupScript = (
   controllers: readonly string[] = [],
 ): string => `for root in ${formatCgroupRoots(controllers)}; do
   tries=0
@@ -172,7 +172,7 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Nod
       const args =
         kind === 'plain'
           ? [...namespaceArgs, ...boot]
-          : ['-c', inOwnCgroup(), namespace, ...namespaceArgs, '--cgroup', ...boot];
+          : ['-c', buildEnterCgroupScript(), namespace, ...namespaceArgs, '--cgroup', ...boot];
       const command = kind === 'plain' ? (args.shift() as string) : '/bin/sh';
       init = await startChild({ command, args, logFile });
     },
@@ -182,7 +182,7 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Nod
       init?.signal('SIGKILL');
       await init?.exited;
       await waitFor('everything on the node to end', () => !isAlive(initPid), { limitMs: 60_000 });
-      if (kind === 'systemd') await run('/bin/sh', ['-c', removeCgroup(), namespace]);
+      if (kind === 'systemd') await run('/bin/sh', ['-c', buildRemoveCgroupScript(), namespace]);
     },
     async exec(...command) {
       if (init === undefined) throw new Error(`${name} is not started`);
@@ -219,7 +219,7 @@ type SharedCredentials = Awaited<ReturnType<typeof createSharedCredentials>>;
 
 /** Creates what all nodes share: the CA, the service account keys, the tokens and the SSH key. */
 async function createSharedCredentials(dir: string) {
-  const authority = await makeAuthority(dir, 'cluster');
+  const authority = await createTestAuthority(dir, 'cluster');
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const sshFile = path.join(dir, 'ssh');
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', sshFile]);

@@ -22,7 +22,7 @@ export function parseStaticPod(file: string, text: string): StaticPod {
 }
 
 /** Tracks which file defines each pod, when several use the same name. */
-export class WantedPods {
+export class DesiredPods {
   readonly byName = new Map<string, StaticPod>();
   readonly #nameByFile = new Map<string, string>();
 

@@ -1,14 +1,20 @@
 import { readFile } from 'node:fs/promises';
 import { type Kube, sendToKube } from '../kube.ts';
-import { startBalancer } from '../kube-nodes/balancer.ts';
+import { startTcpBalancer } from '../kube-nodes/balancer.ts';
 import { type Network, skipWithoutNodes, skipWithoutSystemd } from '../kube-nodes/network.ts';
-import { kubectlFor, type Shell } from '../kubectl.ts';
+import { createKubectlShell, type KubectlShell } from '../kubectl.ts';
 import { tempDir } from '../temp.ts';
 import { waitFor } from '../wait-for.ts';
 import { buildImages } from './images.ts';
 import { type ApiServerSetup, runKubeadm } from './kubeadm.ts';
-import { addPodBridge, bootNode, type KubeadmNode, prepareSite, skipWithoutCgroups } from './node.ts';
-import { installPrograms } from './programs.ts';
+import {
+  addPodBridge,
+  bootNode,
+  type KubeadmNode,
+  prepareKubeadmAssets,
+  skipWithoutCgroups,
+} from './node.ts';
+import { installNodePrograms } from './programs.ts';
 
 const WAIT_OPTIONS = { limitMs: 300_000, everyMs: 1000 };
 
@@ -19,7 +25,7 @@ export type KubeadmCluster = AsyncDisposable & {
   /** Like `call`, but goes straight to one node's API server. */
   callOn(node: KubeadmNode): Kube['call'];
   /** A shell on this machine, whose `kubectl` is the cluster's administrator. */
-  shell: Shell;
+  shell: KubectlShell;
   /** The private key that sshd accepts for root. */
   sshKey: string;
   knownHosts: string;
@@ -28,7 +34,7 @@ export type KubeadmCluster = AsyncDisposable & {
 /** Returns the reason to skip tests that need kubeadm nodes, or false if they can run. */
 export async function skipWithoutKubeadm(): Promise<false | string> {
   const withoutPrograms = () =>
-    installPrograms().then(
+    installNodePrograms().then(
       () => false as const,
       (error: Error) => error.message,
     );
@@ -46,7 +52,7 @@ export async function startKubeadm(
 ): Promise<KubeadmCluster> {
   await using startup = new AsyncDisposableStack();
   const dir = startup.use(await tempDir('kubeadm')).path;
-  const assets = await prepareSite(dir, await installPrograms(), `${dir}/images`);
+  const assets = await prepareKubeadmAssets(dir, await installNodePrograms(), `${dir}/images`);
   await buildImages(assets.images, assets.programs);
   const boot = async (number: number) =>
     startup.use(await bootNode(assets, await addPodBridge(network, number)));
@@ -55,7 +61,7 @@ export async function startKubeadm(
   while (nodes.length < count) nodes.push(await boot(nodes.length + 1));
   const endpoint = network.gateway;
   const apiServers = nodes.map(({ address }) => ({ host: address, port: 6443 }));
-  startup.use(await startBalancer(apiServers, { host: endpoint, port: 443 }));
+  startup.use(await startTcpBalancer(apiServers, { host: endpoint, port: 443 }));
   // The `kubernetes` Service gets the load balancer's address, so pods reach the API without kube-proxy.
   const services = endpoint.replace(/\d+$/u, '0/28');
   for (const node of nodes)
@@ -67,7 +73,7 @@ export async function startKubeadm(
       sendToKube(server + route, caFile, method, options);
   const callOn = ({ address }: KubeadmNode) => createCaller(`https://${address}:6443`);
   for (const node of nodes) await waitUntilRegistered(node, callOn(node));
-  const shell = await kubectlFor({ url, ca: await readFile(caFile, 'utf8'), dir });
+  const shell = await createKubectlShell({ url, ca: await readFile(caFile, 'utf8'), dir });
   await shell('kubectl label nodes --all node-role.kubernetes.io/control-plane=');
   const [sshKey, knownHosts] = [
     await readFile(assets.key, 'utf8'),

@@ -4,12 +4,12 @@ import { runCommand } from '@colonnade/embedded/servers';
 import manifest from '../../../package.json' with { type: 'json' };
 import { buildImage } from '../image.ts';
 import { tempDir } from '../temp.ts';
-import { type OciImage, writeLayout } from './oci.ts';
-import type { Programs } from './programs.ts';
+import { type OciImage, writeOciLayout } from './oci.ts';
+import type { NodePrograms } from './programs.ts';
 
-export const REPOSITORY = 'localhost/kubernetes';
+export const IMAGE_REPOSITORY = 'localhost/kubernetes';
 /** The version of Kubernetes, which is also the tag of every control plane image. */
-export const VERSION = 'v1.34.3';
+export const KUBERNETES_VERSION = 'v1.34.3';
 /** The API server exits at once if its `--oidc-ca-file` holds a certificate with this name. */
 export const FATAL_CA = 'fatal';
 
@@ -42,22 +42,22 @@ printf '%s\\n' "$API_SERVER" >servers/usr/local/bin/kube-apiserver
 chmod +x servers/usr/local/bin/kube-apiserver`;
 
 /** Writes the layers of the control plane's image into `cwd`. The lowest one, `base`, has BusyBox and the C library. */
-export async function prepareControlPlane(cwd: string, { debian, servers }: Programs): Promise<OciImage> {
+export async function prepareControlPlane(cwd: string, { debian, servers }: NodePrograms): Promise<OciImage> {
   const env = { ...process.env, DEBIAN: debian, SERVERS: servers, NODE: process.execPath, API_SERVER };
   await runCommand('sh', ['-ec', LAYERS_SCRIPT], { cwd, env });
   return {
-    names: COMPONENTS.map((name) => `${REPOSITORY}/${name}:${VERSION}`),
+    names: COMPONENTS.map((name) => `${IMAGE_REPOSITORY}/${name}:${KUBERNETES_VERSION}`),
     layers: [path.join(cwd, 'base'), path.join(cwd, 'servers')],
     config: { Entrypoint: PAUSE },
   };
 }
 
 /** Writes the images into a new folder, in the OCI layout. BusyBox replaces the Dockerfile's Debian base. */
-export async function buildImages(dir: string, programs: Programs): Promise<void> {
+export async function buildImages(dir: string, programs: NodePrograms): Promise<void> {
   await using work = await tempDir('layers');
   await using colonnade = await buildImage();
   const base = path.join(work.path, 'base');
-  await writeLayout(dir, [
+  await writeOciLayout(dir, [
     await prepareControlPlane(work.path, programs),
     {
       names: [`docker.io/library/colonnade:${manifest.version}`],

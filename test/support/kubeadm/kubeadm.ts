@@ -1,7 +1,7 @@
 // Runs kubeadm on a node, with the settings that a node inside namespaces needs.
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { REPOSITORY, VERSION } from './images.ts';
+import { IMAGE_REPOSITORY, KUBERNETES_VERSION } from './images.ts';
 import type { KubeadmNode } from './node.ts';
 
 export type ApiServerSetup = {
@@ -89,12 +89,12 @@ function buildKubeadmConfig({ name, address }: KubeadmNode, plane: ControlPlane)
   const cluster = {
     apiVersion,
     kind: 'ClusterConfiguration',
-    kubernetesVersion: VERSION,
-    imageRepository: REPOSITORY,
+    kubernetesVersion: KUBERNETES_VERSION,
+    imageRepository: IMAGE_REPOSITORY,
     encryptionAlgorithm: 'ECDSA-P256',
     controlPlaneEndpoint: endpoint,
     networking: { serviceSubnet: services },
-    etcd: { local: { imageTag: VERSION, ...withArgs({ 'unsafe-no-fsync': 'true' }) } },
+    etcd: { local: { imageTag: KUBERNETES_VERSION, ...withArgs({ 'unsafe-no-fsync': 'true' }) } },
     apiServer: withArgs({
       'etcd-servers': `https://${first.address}:2379`,
       'token-auth-file': `${PKI}/tokens.csv`,

@@ -4,8 +4,8 @@ import path from 'node:path';
 import { runCommand, startChild } from '@colonnade/embedded/servers';
 import type { Network } from '../kube-nodes/network.ts';
 import { waitFor } from '../wait-for.ts';
-import { REPOSITORY, VERSION } from './images.ts';
-import type { Programs } from './programs.ts';
+import { IMAGE_REPOSITORY, KUBERNETES_VERSION } from './images.ts';
+import type { NodePrograms } from './programs.ts';
 
 const NAMESPACES = ['--uts', '--mount', '--ipc', '--cgroup', '--pid', '--fork', '--kill-child'];
 const CONTROLLERS = ['systemd', 'cpu', 'cpuacct', 'cpuset', 'memory', 'devices', 'freezer', 'pids'];
@@ -19,9 +19,9 @@ export type KubeadmNode = AsyncDisposable & {
   sh(command: string): Promise<string>;
 };
 
-export type Site = {
+export type KubeadmAssets = {
   dir: string;
-  programs: Programs;
+  programs: NodePrograms;
   /** A folder of images in the OCI layout. */
   images: string;
   /** The file with the private SSH key of both root and sshd. */
@@ -41,7 +41,11 @@ type NodeSpec = {
 };
 
 /** Creates the SSH key in `dir`. */
-export async function prepareSite(dir: string, programs: Programs, images: string): Promise<Site> {
+export async function prepareKubeadmAssets(
+  dir: string,
+  programs: NodePrograms,
+  images: string,
+): Promise<KubeadmAssets> {
   const [key, knownHostsFile] = [`${dir}/key`, `${dir}/known_hosts`];
   await runCommand('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   await writeFile(knownHostsFile, `* ${await readFile(`${key}.pub`, 'utf8')}`);
@@ -49,8 +53,8 @@ export async function prepareSite(dir: string, programs: Programs, images: strin
 }
 
 /** Returns the `sh` of a running node. */
-export function shellOn(
-  { key, knownHostsFile }: Site,
+export function createNodeShell(
+  { key, knownHostsFile }: KubeadmAssets,
   { namespace, address }: Pick<NodeSpec, 'namespace' | 'address'>,
 ): KubeadmNode['sh'] {
   const options = ['-F', 'none', '-i', key, '-oIdentityAgent=none', `-oUserKnownHostsFile=${knownHostsFile}`];
@@ -64,7 +68,7 @@ export function skipWithoutCgroups(): false | string {
 }
 
 /** Boots a simulated host with containerd and the images. Its kubelet is not started yet. */
-export async function bootNode(assets: Site, spec: NodeSpec): Promise<KubeadmNode> {
+export async function bootNode(assets: KubeadmAssets, spec: NodeSpec): Promise<KubeadmNode> {
   const { programs, key } = assets;
   const { name, address, namespace, plugin } = spec;
   const root = path.join(assets.dir, name);
@@ -82,11 +86,11 @@ export async function bootNode(assets: Site, spec: NodeSpec): Promise<KubeadmNod
   await using startup = new AsyncDisposableStack();
   const init = await startChild({ command: 'sh', args, logFile });
   startup.defer(async () => void (await init.stop(120_000)));
-  const sh = shellOn(assets, spec);
+  const sh = createNodeShell(assets, spec);
   const limit = { limitMs: 120_000, everyMs: 250 };
   await waitFor(`sshd of ${name}`, async () => init.exit ?? (await sh('echo up')), limit);
   if (init.exit) throw new Error(`${name} did not boot: ${await readFile(logFile, 'utf8')}`);
-  const pause = `${REPOSITORY}/pause:${VERSION}`;
+  const pause = `${IMAGE_REPOSITORY}/pause:${KUBERNETES_VERSION}`;
   await sh(`sh /opt/setup/node-setup.sh ${name} ${address} '${JSON.stringify(plugin)}' ${pause}`);
   const resources = startup.move();
   const file = (nodePath: string) => path.join(root, nodePath);

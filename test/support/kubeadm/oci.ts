@@ -17,7 +17,7 @@ type Descriptor = { mediaType: string; digest: string; size: number };
 const MEDIA_TYPE_PREFIX = 'application/vnd.oci.image';
 
 /** Writes the images into a new folder. They share any layers that they have in common. */
-export async function writeLayout(dir: string, images: readonly OciImage[]): Promise<void> {
+export async function writeOciLayout(dir: string, images: readonly OciImage[]): Promise<void> {
   const blobs = path.join(dir, 'blobs/sha256');
   await mkdir(blobs, { recursive: true });
   const packed = new Map<string, Descriptor>();

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { installDebian, installOnce, toolsCache } from '@colonnade/embedded/servers';
+import { getToolsCacheDir, installDebianPackages, installOnce } from '@colonnade/embedded/servers';
 import { installFromConda } from '../conda.ts';
 
 const PACKAGES = ['containerd', 'runc', 'containernetworking-plugins', 'busybox-static'];
 
-export type Programs = {
+export type NodePrograms = {
   /** The folder with the control plane's programs and etcd. */
   servers: string;
   /** The folder with the kubelet and kubeadm. */
@@ -19,16 +19,16 @@ export type Programs = {
  * them would start containerd on this machine.
  * @throws Error that explains how to get them
  */
-export async function installPrograms(): Promise<Programs> {
+export async function installNodePrograms(): Promise<NodePrograms> {
   if (!existsSync('/etc/debian_version'))
     throw new Error('the nodes get containerd from apt, so they need Debian');
-  const dir = path.join(toolsCache(process.env), `node-tools-debian-${process.arch}`);
+  const dir = path.join(getToolsCacheDir(process.env), `node-tools-debian-${process.arch}`);
   const [servers, node] = await Promise.all([
     installFromConda('kubernetes'),
     installFromConda('kubelet'),
     installOnce(dir, async (partial) => {
       console.error(`colonnade: ${PACKAGES.join(', ')} from Debian ...`);
-      await installDebian('containerd', PACKAGES, partial, process.env);
+      await installDebianPackages('containerd', PACKAGES, partial, process.env);
     }),
   ]);
   return { servers, node, debian: path.join(dir, 'root') };

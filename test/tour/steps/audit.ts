@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Installation } from '../installation.ts';
-import type { Step } from '../run-steps.ts';
-import { capture } from '../shell.ts';
+import type { TourInstallation } from '../installation.ts';
+import type { TourStep } from '../run-steps.ts';
+import { extractMatch } from '../shell.ts';
 
 const [LOG, WEBHOOK] = ['data/audit/audit.log', 'webhook.log'];
 /** This annotation is on the last record of a reveal, which comes after those of crypto-kms. */
 const LAST_RECORD = 'colonnade/revealed-clock';
 
-export const audit: Step<Installation> = {
+export const auditStep: TourStep<TourInstallation> = {
   title: 'The audit trail (audit-sink)',
   async run({ narrator, shell, dir }) {
     narrator.say('Every change and every read of a secret is recorded.');
@@ -18,7 +18,7 @@ export const audit: Step<Installation> = {
       await shell.until(`the record in ${file}`, hasArrived);
     }
     const output = await shell.run('colonnade audit find --verb reveal', 'revealed tls_key_passphrase');
-    const id = capture(output, / ([0-9a-f-]{36}) /u);
+    const id = extractMatch(output, / ([0-9a-f-]{36}) /u);
 
     narrator.say('The webhook received this record, in the format that Kubernetes uses.');
     await shell.run(`grep ${id} ${WEBHOOK} | tail -n 1 | tee record.json`, LAST_RECORD);

@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { toPlain } from '@colonnade/value';
-import type { Installation } from '../installation.ts';
-import { MissingProgram, type Step } from '../run-steps.ts';
+import type { TourInstallation } from '../installation.ts';
+import { MissingProgram, type TourStep } from '../run-steps.ts';
 
 const NAMESPACES = ['shop', 'billing'];
 const STORE_SECRET_COMMAND = `kubectl -n dapp-ingress create secret generic ingress-tls --type kubernetes.io/tls \\
@@ -14,7 +14,7 @@ const INGRESS_TLS = '/apis/tls.dropapp.ru/v1alpha1/ingresstlses/common-tls';
 type Condition = { type: string; status: string; reason: string };
 type Status = { conditions: Condition[]; source: { fingerprint: string } };
 
-export const certificates: Step<Installation> = {
+export const certificatesStep: TourStep<TourInstallation> = {
   title: 'Certificate rotation in Kubernetes (tls-rotator)',
   async run({ narrator, shell, cluster, dir }) {
     if (cluster instanceof MissingProgram) throw cluster;

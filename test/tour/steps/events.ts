@@ -1,12 +1,15 @@
-import type { Installation } from '../installation.ts';
-import type { Step } from '../run-steps.ts';
-import { capture } from '../shell.ts';
+import type { TourInstallation } from '../installation.ts';
+import type { TourStep } from '../run-steps.ts';
+import { extractMatch } from '../shell.ts';
 
-export const events: Step<Installation> = {
+export const eventsStep: TourStep<TourInstallation> = {
   title: 'Events between your services (pillar-api)',
   async run({ narrator, shell, list }) {
     const publish = async (data: string) =>
-      capture(await shell.run(`node publish-event.mjs shop/key order.placed '${data}'`), /^published (\S+)/u);
+      extractMatch(
+        await shell.run(`node publish-event.mjs shop/key order.placed '${data}'`),
+        /^published (\S+)/u,
+      );
 
     narrator.say('Register two services, and subscribe billing to the orders of shop.');
     await shell.run('colonnade service create shop --type order.placed --save shop', 'Created service shop');

@@ -1,7 +1,7 @@
-import type { Installation } from '../installation.ts';
-import type { Step } from '../run-steps.ts';
+import type { TourInstallation } from '../installation.ts';
+import type { TourStep } from '../run-steps.ts';
 
-export const hooks: Step<Installation> = {
+export const hooksStep: TourStep<TourInstallation> = {
   title: 'Hooks that warn and veto (hook-runner)',
   async run({ narrator, shell }) {
     narrator.say('Hooks are your own scripts. These two run before a minion is deleted.');

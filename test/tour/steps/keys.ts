@@ -1,7 +1,7 @@
-import type { Installation } from '../installation.ts';
-import type { Step } from '../run-steps.ts';
+import type { TourInstallation } from '../installation.ts';
+import type { TourStep } from '../run-steps.ts';
 
-export const keys: Step<Installation> = {
+export const keysStep: TourStep<TourInstallation> = {
   title: 'Workload identities and key rotation (crypto-kms)',
   async run({ narrator, shell }) {
     narrator.say(

@@ -1,8 +1,8 @@
-import type { Installation } from '../installation.ts';
-import type { Step } from '../run-steps.ts';
-import { capture } from '../shell.ts';
+import type { TourInstallation } from '../installation.ts';
+import type { TourStep } from '../run-steps.ts';
+import { extractMatch } from '../shell.ts';
 
-export const pillars: Step<Installation> = {
+export const pillarsStep: TourStep<TourInstallation> = {
   title: 'Pillars and tasks (pillar-api, pillar-merger)',
   async run({ narrator, shell }) {
     narrator.say(
@@ -16,7 +16,7 @@ export const pillars: Step<Installation> = {
     const created = await shell.run(
       "echo 'version: v1.4' | colonnade task create deploy --collection web-shop --values -",
     );
-    const id = capture(created, /\b([0-9a-f]{12}-[0-9a-f]{20})\b/u);
+    const id = extractMatch(created, /\b([0-9a-f]{12}-[0-9a-f]{20})\b/u);
     await shell.run(`colonnade task state ${id} running`);
     await shell.run(
       `ask-pillar shop-1.example --pillarenv auto,task:${id}`,

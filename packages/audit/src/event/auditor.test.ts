@@ -6,7 +6,7 @@ import { ColonnadeError, decode, decodeAuditMessage, zAuditEvent } from '@colonn
 import type { PolicyEvaluator } from '../policy/evaluate.ts';
 import type { AuditDecision } from '../policy/types.ts';
 import { createAuditor } from './auditor.ts';
-import { microTime } from './build-event.ts';
+import { formatMicroTime } from './build-event.ts';
 
 const createFixedPolicy = (decision: Partial<AuditDecision>): PolicyEvaluator => ({
   evaluate: () => ({ level: 'Metadata', omitStages: [], omitManagedFields: false, ...decision }),
@@ -198,6 +198,6 @@ describe('batched records', () => {
 });
 
 test('timestamps have microsecond precision', () => {
-  assert.equal(microTime(1_700_000_000_123.456), '2023-11-14T22:13:20.123456Z');
-  assert.match(microTime(), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/u);
+  assert.equal(formatMicroTime(1_700_000_000_123.456), '2023-11-14T22:13:20.123456Z');
+  assert.match(formatMicroTime(), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/u);
 });

@@ -9,14 +9,14 @@ import {
   ColonnadeError,
   startCall,
 } from '@colonnade/contracts';
-import { currentTraceId, inSpan } from '@colonnade/service-kit/spans';
+import { getCurrentTraceId, withSpan } from '@colonnade/service-kit/spans';
 import type { PolicyEvaluator } from '../policy/evaluate.ts';
 import type { AuditDecision, AuditLevel } from '../policy/types.ts';
 import { sendUntilStored } from './backlog.ts';
-import { type Batch, type Batcher, createBatcher } from './batcher.ts';
-import { buildEvent, encodeEvent, microTime } from './build-event.ts';
-import { type AuditOutcome, type AuditRequest, attributesOf } from './request.ts';
-import { type AuditWatch, silentWatch } from './watch.ts';
+import { type AuditBatch, type Batcher, createBatcher } from './batcher.ts';
+import { buildEvent, encodeEvent, formatMicroTime } from './build-event.ts';
+import { type AuditOutcome, type AuditRequest, toAuditAttributes } from './request.ts';
+import { type AuditTelemetry, noopAuditTelemetry } from './watch.ts';
 
 /**
  * Records the stages of one request. If the policy requires a record, each call waits for the stream to acknowledge it.
@@ -63,7 +63,7 @@ export type RequestSpan = AuditSpan & {
    * Returns the unacknowledged message that carried a stage's record, or undefined if the record was never sent. The
    * stream may have stored the message anyway, so a retry must resend the same one.
    */
-  triedIn(stage: AuditStage): Batch | undefined;
+  triedIn(stage: AuditStage): AuditBatch | undefined;
 };
 
 export type AuditRecorder = {
@@ -71,7 +71,7 @@ export type AuditRecorder = {
   /** Whether the policy wants no record of this publish of events, provided that it succeeds. */
   dropsPublish(request: AuditRequest): boolean;
   /** @throws ColonnadeError `bus_unavailable` */
-  publishBatch(batch: Batch, options?: { isRetry: boolean }): Promise<void>;
+  publishBatch(batch: AuditBatch, options?: { isRetry: boolean }): Promise<void>;
 };
 
 export type AuditorOptions = {
@@ -80,7 +80,7 @@ export type AuditorOptions = {
   service: BusUser;
   /** By default, everything is recorded at Metadata. */
   policy?: PolicyEvaluator;
-  watch?: AuditWatch;
+  watch?: AuditTelemetry;
 };
 
 /**
@@ -104,7 +104,7 @@ const DEFAULT_POLICY: PolicyEvaluator = {
 
 /** Builds audit.k8s.io/v1 events and stores them in the AUDIT stream, on one service's subject. */
 export function createAuditor(options: AuditorOptions): AuditRecorder {
-  const { service, policy = DEFAULT_POLICY, watch = silentWatch } = options;
+  const { service, policy = DEFAULT_POLICY, watch = noopAuditTelemetry } = options;
   const subject = auditSubject(service);
   const publish = async (
     msgId: string,
@@ -119,7 +119,7 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     const call = startCall(PUBLISH_BUDGET_MS);
     await options.bus.publishDurable({ subject, msgId, payload, allowDuplicate }, call);
   };
-  const publishBatch = async (batch: Batch, { isRetry } = { isRetry: false }) => {
+  const publishBatch = async (batch: AuditBatch, { isRetry } = { isRetry: false }) => {
     const startMs = performance.now();
     try {
       await publish(batch.msgId, batch.payload, { allowDuplicate: isRetry });
@@ -139,7 +139,7 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     lingerMs: UNTIL_STORED_LINGER_MS,
     enough: UNTIL_STORED_FLUSH_COUNT,
   });
-  const batchByRecord = new WeakMap<Uint8Array, Batch>();
+  const batchByRecord = new WeakMap<Uint8Array, AuditBatch>();
   const createStageBatcher = (): Batcher =>
     createBatcher({
       send: (batch, events) =>
@@ -167,38 +167,38 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
   return {
     begin: (request) => createSpan(withTraceId(request), evaluateWithFloor(policy, request), deps),
     dropsPublish: (request) =>
-      policy.evaluate({ ...attributesOf(request), subresource: 'publish' }).dropsPublishes === true,
+      policy.evaluate({ ...toAuditAttributes(request), subresource: 'publish' }).dropsPublishes === true,
     publishBatch,
   };
 }
 
 function withTraceId(request: AuditRequest): AuditRequest {
-  const traceId = currentTraceId();
+  const traceId = getCurrentTraceId();
   if (traceId === undefined) return request;
   return { ...request, annotations: { [AUDIT_TRACE_ID]: traceId, ...request.annotations } };
 }
 
 function withAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>): Promise<void> {
   const attributes = { 'colonnade.audit.id': auditID, 'colonnade.audit.stage': stage };
-  return inSpan('audit record', { kind: 'producer', attributes }, store);
+  return withSpan('audit record', { kind: 'producer', attributes }, store);
 }
 
 type SpanDeps = {
   beginnings: Batcher;
   answers: Batcher;
   /** Maps each record sent by `beginnings` or `answers` to the message that carried it. */
-  sentIn: WeakMap<Uint8Array, Batch>;
+  sentIn: WeakMap<Uint8Array, AuditBatch>;
   batcher: Batcher;
   untilStored: Batcher;
-  watch: AuditWatch;
+  watch: AuditTelemetry;
 };
 
 function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDeps): RequestSpan {
   const { beginnings, answers, sentIn, batcher, untilStored, watch } = deps;
   const auditID = request.auditID ?? randomUUID();
-  const receivedAt = microTime(request.receivedAtMs);
+  const receivedAt = formatMicroTime(request.receivedAtMs);
   const { level } = decision;
-  const attemptedBatches = new Map<AuditStage, Batch | undefined>();
+  const attemptedBatches = new Map<AuditStage, AuditBatch | undefined>();
   const build = (stage: AuditStage, outcome: AuditOutcome | undefined): AuditEvent | undefined => {
     if (level === 'None' || decision.omitStages.includes(stage)) return undefined;
     return buildEvent(request, { level, auditID, stage, receivedAt, outcome });
@@ -243,7 +243,7 @@ function createSpan(request: AuditRequest, decision: AuditDecision, deps: SpanDe
 
 /** Returns the policy's decision, raised to the floor if the request has one. */
 function evaluateWithFloor(policy: PolicyEvaluator, request: AuditRequest): AuditDecision {
-  const decision = policy.evaluate(attributesOf(request));
+  const decision = policy.evaluate(toAuditAttributes(request));
   if (request.floor === false) return decision;
   return { ...decision, level: decision.level === 'None' ? 'Metadata' : decision.level, omitStages: [] };
 }

@@ -1,22 +1,22 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
-import { type Batch, type BatchPublisher, createBatcher } from './batcher.ts';
-import type { AuditWatch } from './watch.ts';
+import { type AuditBatch, type BatchPublisher, createBatcher } from './batcher.ts';
+import type { AuditTelemetry } from './watch.ts';
 
 /** A bounded queue of records that no caller waits for. They are retried until the stream has them. */
-export type Backlog = AsyncDisposable & {
+export type AuditBacklog = AsyncDisposable & {
   /**
    * Queues a record. If the backlog is full, the record is dropped and counted.
    * @param attemptedBatch the message that already carried the record. The stream may have stored it, so the same message is
    * resent, once for all its records.
    */
-  add(event: Uint8Array, attemptedBatch?: Batch): void;
+  add(event: Uint8Array, attemptedBatch?: AuditBatch): void;
 };
 
-export type BacklogOptions = {
+export type AuditBacklogOptions = {
   auditor: BatchPublisher;
-  watch: AuditWatch;
+  watch: AuditTelemetry;
   maxRecords?: number;
   maxBytes?: number;
   /** How many milliseconds disposal waits for the remaining records. */
@@ -25,12 +25,12 @@ export type BacklogOptions = {
 
 const BACKOFF: Backoff = { firstMs: 100, maxMs: 2000 };
 
-export function createBacklog(options: BacklogOptions): Backlog {
+export function createAuditBacklog(options: AuditBacklogOptions): AuditBacklog {
   const { auditor, watch, maxRecords = 10_000, maxBytes = 64 * 1024 * 1024, flushMs = 4000 } = options;
   const stopped = new AbortController();
   const batcher = createBatcher({ send: (batch) => sendUntilStored(auditor, batch, stopped.signal) });
-  const resends = new WeakMap<Batch, Promise<void>>();
-  const resend = (batch: Batch): Promise<void> => {
+  const resends = new WeakMap<AuditBatch, Promise<void>>();
+  const resend = (batch: AuditBatch): Promise<void> => {
     const sending = resends.get(batch) ?? sendUntilStored(auditor, batch, stopped.signal, 1);
     resends.set(batch, sending);
     return sending;
@@ -71,7 +71,7 @@ export function createBacklog(options: BacklogOptions): Backlog {
  */
 export async function sendUntilStored(
   auditor: BatchPublisher,
-  batch: Batch,
+  batch: AuditBatch,
   stop?: AbortSignal,
   previousAttempts = 0,
 ): Promise<void> {
@@ -81,7 +81,7 @@ export async function sendUntilStored(
       return await auditor.publishBatch(batch, { isRetry: attempts > 0 });
     } catch (error) {
       if (stop?.aborted || (error instanceof ColonnadeError && !error.retryable)) throw error;
-      await pause(backoffMs(attempts + 1, BACKOFF), stop, { ref: stop !== undefined });
+      await pause(computeBackoffMs(attempts + 1, BACKOFF), stop, { ref: stop !== undefined });
     }
   }
 }

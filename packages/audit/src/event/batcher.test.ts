@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { decodeAuditMessage, encode, zAuditEvent } from '@colonnade/contracts';
 import { fc } from '../../../../test/support/property.ts';
-import { type Batch, createBatcher } from './batcher.ts';
+import { type AuditBatch, createBatcher } from './batcher.ts';
 
 function buildEncodedEvent(auditID: string): Uint8Array {
   return encode(zAuditEvent, {
@@ -21,8 +21,8 @@ function buildEncodedEvent(auditID: string): Uint8Array {
 
 /** Returns a `send` function whose batches stay in flight until the test settles them. */
 function createManualSender() {
-  const sent: { batch: Batch; done: PromiseWithResolvers<void> }[] = [];
-  const send = (batch: Batch) => {
+  const sent: { batch: AuditBatch; done: PromiseWithResolvers<void> }[] = [];
+  const send = (batch: AuditBatch) => {
     const done = Promise.withResolvers<void>();
     sent.push({ batch, done });
     return done.promise;
@@ -84,8 +84,8 @@ describe('the batcher', () => {
     });
     await fc.assert(
       fc.asyncProperty(bounds, async ({ count, ...options }) => {
-        const batches: Batch[] = [];
-        const send = async (batch: Batch) => void batches.push(batch);
+        const batches: AuditBatch[] = [];
+        const send = async (batch: AuditBatch) => void batches.push(batch);
         const batcher = createBatcher({ send, ...options });
         const ids = Array.from({ length: count }, (_, i) => String(i));
         await Promise.all(ids.map((id) => batcher.add(buildEncodedEvent(id))));

@@ -7,16 +7,18 @@ export type Batcher = {
   add(event: Uint8Array): Promise<void>;
 };
 
-export type Batch = { msgId: string; payload: Uint8Array; count: number };
+export type AuditBatch = { msgId: string; payload: Uint8Array; count: number };
 
 /**
  * Stores a batch with one acknowledgement. `isRetry` means that an earlier attempt may have stored it under the same
  * ID.
  */
-export type BatchPublisher = { publishBatch(batch: Batch, options?: { isRetry: boolean }): Promise<void> };
+export type BatchPublisher = {
+  publishBatch(batch: AuditBatch, options?: { isRetry: boolean }): Promise<void>;
+};
 
 export type BatcherOptions = {
-  send: (batch: Batch, events: readonly Uint8Array[]) => Promise<void>;
+  send: (batch: AuditBatch, events: readonly Uint8Array[]) => Promise<void>;
   maxRecords?: number;
   maxBytes?: number;
   maxInFlight?: number;

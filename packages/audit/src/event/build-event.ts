@@ -7,20 +7,20 @@ import {
   type AuditStage,
   clipText,
   encode,
-  hideTokens,
   LIMITS,
+  maskTokens,
   type ObjectRef,
   zAuditEvent,
 } from '@colonnade/contracts';
-import { canonicalText } from '@colonnade/value';
-import { type AuditLevel, isAtLeast } from '../policy/types.ts';
+import { stringifyCanonical } from '@colonnade/value';
+import { type AuditLevel, isLevelAtLeast } from '../policy/types.ts';
 import type { AuditOutcome, AuditRequest } from './request.ts';
 
 /** Caches the last formatted second, because each merge formats the time three times. */
 let cachedSecond = { second: Number.NaN, text: '' };
 
 /** Formats a time (by default, now) as RFC 3339 with microseconds, like Kubernetes' MicroTime. */
-export function microTime(epochMs: number = performance.timeOrigin + performance.now()): string {
+export function formatMicroTime(epochMs: number = performance.timeOrigin + performance.now()): string {
   const micros = Math.floor(epochMs * 1000);
   const second = Math.floor(micros / 1_000_000);
   if (second !== cachedSecond.second)
@@ -32,7 +32,7 @@ type EventFacts = {
   level: AuditLevel;
   auditID: string;
   stage: AuditStage;
-  /** Formatted by microTime. */
+  /** Formatted by formatMicroTime. */
   receivedAt: string;
   outcome: AuditOutcome | undefined;
 };
@@ -65,10 +65,10 @@ export function buildEvent(request: AuditRequest, facts: EventFacts): AuditEvent
     userAgent: request.userAgent === undefined ? undefined : clipUserAgent(request.userAgent),
     objectRef: request.objectRef === undefined ? undefined : completeRef(request.objectRef),
     responseStatus: outcome === undefined ? undefined : buildResponseStatus(outcome),
-    requestObject: isResource && isAtLeast(level, 'Request') ? outcome?.requestObject : undefined,
+    requestObject: isResource && isLevelAtLeast(level, 'Request') ? outcome?.requestObject : undefined,
     responseObject: isResource && level === 'RequestResponse' ? outcome?.responseObject : undefined,
     requestReceivedTimestamp: facts.receivedAt,
-    stageTimestamp: microTime(),
+    stageTimestamp: formatMicroTime(),
     annotations: buildAnnotations(request, outcome),
   };
 }
@@ -112,7 +112,9 @@ function stringifyBodilessEvent({
     userAgent: event.userAgent,
     verb: event.verb,
   });
-  return annotations === undefined ? rest : `{"annotations":${canonicalText(annotations)},${rest.slice(1)}`;
+  return annotations === undefined
+    ? rest
+    : `{"annotations":${stringifyCanonical(annotations)},${rest.slice(1)}`;
 }
 
 const REF_FIELDS = ['apiGroup', 'apiVersion', 'name', 'namespace', 'resource', 'subresource', 'uid'] as const;
@@ -152,12 +154,12 @@ function completeRef(ref: ObjectRef): ObjectRef {
  * even if the request is refused.
  */
 function clip(text: string, max = MAX_TEXT): string {
-  return clipText(hideTokens(text), max);
+  return clipText(maskTokens(text), max);
 }
 
 /** Truncates the user agent the way kube-apiserver does. */
 function clipUserAgent(userAgent: string): string {
-  const text = hideTokens(userAgent);
+  const text = maskTokens(userAgent);
   return (
     text.length > MAX_USER_AGENT ? `${text.slice(0, MAX_USER_AGENT)}...TRUNCATED` : text
   ).toWellFormed();

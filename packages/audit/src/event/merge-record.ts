@@ -1,6 +1,6 @@
 // pillar-merger records merges without secrets, and crypto-kms records those with secrets. Both write the same record.
 import type { Auditor } from './auditor.ts';
-import { type AuditRequest, mergeRef } from './request.ts';
+import { type AuditRequest, buildMergeRef } from './request.ts';
 
 /** The maximum length of a pillarenv in a record, in characters. */
 export const MAX_PILLARENV_CHARS = 1024;
@@ -8,12 +8,12 @@ export const MAX_PILLARENV_CHARS = 1024;
 type Merge = Pick<AuditRequest, 'receivedAtMs'> & { master: string; minionId: string | undefined };
 
 /** Describes a merge for audit records and policies: the master reads the pillar of one of its minions. */
-export function mergeRequest({ master, minionId, receivedAtMs }: Merge) {
+export function buildMergeAuditRequest({ master, minionId, receivedAtMs }: Merge) {
   return {
     verb: 'get',
     requestURI: `/bridge/${encodeURIComponent(master)}/${encodeURIComponent(minionId ?? '')}`,
     user: { username: `master:${master}`, groups: ['colonnade:masters'] },
-    objectRef: mergeRef(master, minionId),
+    objectRef: buildMergeRef(master, minionId),
     receivedAtMs,
   } satisfies AuditRequest;
 }
@@ -32,7 +32,7 @@ export function beginMergeRecord(
   auditor: Auditor,
   request: Merge & { minionId: string; pillarenv: string },
 ): MergeRecord {
-  const span = auditor.begin(mergeRequest(request));
+  const span = auditor.begin(buildMergeAuditRequest(request));
   return {
     store: ({ clock, secrets, generation }) =>
       span.completeBatched({

@@ -42,7 +42,7 @@ export type AuditOutcome = {
 };
 
 /** Extracts the attributes that a policy matches on. */
-export function attributesOf(request: AuditRequest): AuditAttributes {
+export function toAuditAttributes(request: AuditRequest): AuditAttributes {
   const { verb, user, objectRef, requestURI } = request;
   const isResource = objectRef?.resource !== undefined;
   return {
@@ -59,18 +59,21 @@ export function attributesOf(request: AuditRequest): AuditAttributes {
 }
 
 /** The known parts of a pillar's identity: its target, name and pid. */
-export type PillarFacts = { tgtType?: string; tgtId?: string; name?: string; pid?: string };
+export type PillarRefFields = { tgtType?: string; tgtId?: string; name?: string; pid?: string };
 
 /**
  * Builds a pillar's objectRef. The namespace is the target type (`root`, `minion`), or `collection:<id>` for a
  * collection. The name is the pillar's name, and the uid is its pid.
  */
-export function pillarRef({ tgtType, tgtId, name, pid }: PillarFacts, subresource?: string): ObjectRef {
+export function buildPillarRef(
+  { tgtType, tgtId, name, pid }: PillarRefFields,
+  subresource?: string,
+): ObjectRef {
   const namespace = tgtType === 'collection' && tgtId !== undefined ? `collection:${tgtId}` : tgtType;
   return { resource: 'pillars', namespace, name: name ?? pid, uid: pid, subresource };
 }
 
 /** Builds the objectRef of a minion's merged pillar. */
-export function mergeRef(master: string, minionId: string | undefined): ObjectRef {
+export function buildMergeRef(master: string, minionId: string | undefined): ObjectRef {
   return { resource: 'minions', subresource: 'pillar', namespace: master, name: minionId };
 }

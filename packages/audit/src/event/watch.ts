@@ -3,10 +3,10 @@ import type { Logger, Metrics } from '@colonnade/service-kit';
 import type { AuditLevel } from '../policy/types.ts';
 
 /**
- * Observes everything that happens to audit records. Services use `createAuditWatch`, so that they all log and count it
+ * Observes everything that happens to audit records. Services use `createAuditTelemetry`, so that they all log and count it
  * the same way.
  */
-export type AuditWatch = {
+export type AuditTelemetry = {
   /** The stream acknowledged a record `ms` milliseconds after it was sent. */
   stored(fields: { stage: AuditStage; level: AuditLevel; ms: number }): void;
   storedInBatch(fields: { count: number; ms: number }): void;
@@ -22,7 +22,7 @@ export type AuditWatch = {
   policyRefused(fields: { error: unknown }): void;
 };
 
-export const silentWatch: AuditWatch = {
+export const noopAuditTelemetry: AuditTelemetry = {
   stored() {},
   storedInBatch() {},
   failed() {},
@@ -34,7 +34,7 @@ export const silentWatch: AuditWatch = {
 };
 
 /** Updates the `colonnade_audit_*` metrics and logs every problem. */
-export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
+export function createAuditTelemetry(logger: Logger, metrics: Metrics): AuditTelemetry {
   const storedRecords = metrics.counter('audit_events_total', 'Audit records stored', ['stage', 'level']);
   const seconds = metrics.histogram('audit_store_seconds', 'Time until a record is acknowledged', []);
   const batches = metrics.histogram(

@@ -1,10 +1,14 @@
 import { AUDIT_PART_OF, type ObjectRef } from '@colonnade/contracts';
 import type { AuditRecorder } from '../event/auditor.ts';
-import type { Backlog } from '../event/backlog.ts';
+import type { AuditBacklog } from '../event/backlog.ts';
 import type { AuditRequest } from '../event/request.ts';
 
 /** One of the objects that a batch request changed. */
-export type Changed = { verb: string; objectRef: ObjectRef; annotations?: Readonly<Record<string, string>> };
+export type ChangedObject = {
+  verb: string;
+  objectRef: ObjectRef;
+  annotations?: Readonly<Record<string, string>>;
+};
 
 const CONCURRENCY = 500;
 const SUCCESS_OUTCOME = { code: 200 };
@@ -13,14 +17,14 @@ const SUCCESS_OUTCOME = { code: 200 };
  * Stores a record for each change that a request made. Each gets its own audit ID, because receivers drop duplicate
  * IDs. If the stream stops accepting records, the rest go to the backlog.
  */
-export async function recordChanged(
+export async function recordChangedObjects(
   auditor: AuditRecorder,
-  backlog: Backlog,
+  backlog: AuditBacklog,
   { auditID, ...request }: AuditRequest & { auditID: string },
-  changes: readonly Changed[],
+  changes: readonly ChangedObject[],
 ): Promise<void> {
   let isStreamAccepting = true;
-  const store = async (change: Changed) => {
+  const store = async (change: ChangedObject) => {
     const annotations = { ...change.annotations, [AUDIT_PART_OF]: auditID };
     const span = auditor.begin({ ...request, ...change, annotations });
     try {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { attributesOf, mergeRef, pillarRef } from '../event/request.ts';
-import { describeRequest, explainRefOfBody, pillarRefOfBody } from './describe.ts';
+import { buildMergeRef, buildPillarRef, toAuditAttributes } from '../event/request.ts';
+import { describeRequest, getExplainRefFromBody, getPillarRefFromBody } from './describe.ts';
 
 const CASES: readonly (readonly [
   request: string,
@@ -93,34 +93,42 @@ describe('how API requests appear to a policy', () => {
   }
 
   test('a preview refers to the minion named in its body', () => {
-    const ref = explainRefOfBody({ master: 'M', minion_id: 'W', changes: [] });
+    const ref = getExplainRefFromBody({ master: 'M', minion_id: 'W', changes: [] });
     assert.deepEqual(omitUndefined(ref), {
       resource: 'minions',
       subresource: 'explain',
       namespace: 'M',
       name: 'W',
     });
-    assert.deepEqual(omitUndefined(explainRefOfBody([7])), { resource: 'minions', subresource: 'explain' });
+    assert.deepEqual(omitUndefined(getExplainRefFromBody([7])), {
+      resource: 'minions',
+      subresource: 'explain',
+    });
   });
 
   test("a pillar's namespace is its target type or its collection", () => {
-    assert.equal(pillarRef({ tgtType: 'root', tgtId: 'root', name: 'a' }).namespace, 'root');
-    assert.equal(pillarRef({ tgtType: 'minion', tgtId: 'web-1' }).namespace, 'minion');
-    assert.equal(pillarRef({ tgtType: 'collection', tgtId: 'root' }).namespace, 'collection:root');
-    const createdRef = pillarRefOfBody({ tgt_type: 'collection', collection_id: 'c1', name: 'x' });
+    assert.equal(buildPillarRef({ tgtType: 'root', tgtId: 'root', name: 'a' }).namespace, 'root');
+    assert.equal(buildPillarRef({ tgtType: 'minion', tgtId: 'web-1' }).namespace, 'minion');
+    assert.equal(buildPillarRef({ tgtType: 'collection', tgtId: 'root' }).namespace, 'collection:root');
+    const createdRef = getPillarRefFromBody({ tgt_type: 'collection', collection_id: 'c1', name: 'x' });
     assert.deepEqual(omitUndefined(createdRef), {
       resource: 'pillars',
       namespace: 'collection:c1',
       name: 'x',
     });
     for (const body of [null, undefined, 'x', [], { tgt_type: 1n, name: {} }]) {
-      assert.deepEqual(omitUndefined(pillarRefOfBody(body)), { resource: 'pillars' });
+      assert.deepEqual(omitUndefined(getPillarRefFromBody(body)), { resource: 'pillars' });
     }
   });
 
   test('attributes have the colonnade group for a resource, and otherwise the path without its query', () => {
     const user = { username: 'a', groups: ['g'] };
-    const merge = attributesOf({ verb: 'get', requestURI: '/x', user, objectRef: mergeRef('m1', 'web-1') });
+    const merge = toAuditAttributes({
+      verb: 'get',
+      requestURI: '/x',
+      user,
+      objectRef: buildMergeRef('m1', 'web-1'),
+    });
     assert.deepEqual(merge, {
       user: { name: 'a', groups: ['g'] },
       verb: 'get',
@@ -132,7 +140,7 @@ describe('how API requests appear to a policy', () => {
       name: 'web-1',
       path: '/x',
     });
-    const url = attributesOf({ verb: 'get', requestURI: '/metrics?a=1#b', user });
+    const url = toAuditAttributes({ verb: 'get', requestURI: '/metrics?a=1#b', user });
     assert.deepEqual([url.isResource, url.apiGroup, url.path], [false, '', '/metrics']);
   });
 });

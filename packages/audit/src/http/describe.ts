@@ -1,10 +1,10 @@
 import { type ObjectRef, OPERATIONS, type Operation } from '@colonnade/contracts';
-import { pillarRef } from '../event/request.ts';
+import { buildPillarRef } from '../event/request.ts';
 
 /** A request's verb and object, in Kubernetes terms. */
-export type Described = { verb: string; objectRef: ObjectRef | undefined };
+export type RequestDescription = { verb: string; objectRef: ObjectRef | undefined };
 
-export type RouteFacts = {
+export type RouteInfo = {
   method: string;
   /** The route pattern, such as `/pillars/:pid/reveal`. Undefined if no route matched. */
   route: string | undefined;
@@ -30,7 +30,7 @@ const OPERATIONS_BY_NAME = new Map<string, Operation>(
  * override what its path implies. A request that matches no operation has no object: its verb is the lowercase method,
  * and policies match its URL.
  */
-export function describeRequest({ method, route, params, query }: RouteFacts): Described {
+export function describeRequest({ method, route, params, query }: RouteInfo): RequestDescription {
   const operation = OPERATIONS_BY_NAME.get(`${method === 'HEAD' ? 'GET' : method} ${route}`);
   const { verb, resource, subresource } = operation?.audited ?? {};
   if (operation === undefined || resource === null)
@@ -68,7 +68,7 @@ function parseObjectRef(segments: readonly string[], params: Readonly<Record<str
 /** Moves the ID from `name` to `uid`, because a pillar's URL contains its pid rather than its name. */
 function normalizePillarRef(ref: ObjectRef): ObjectRef {
   if (ref.resource !== 'pillars') return ref;
-  return pillarRef(ref.name === undefined ? {} : { pid: ref.name }, ref.subresource);
+  return buildPillarRef(ref.name === undefined ? {} : { pid: ref.name }, ref.subresource);
 }
 
 /** Returns the minion that a `GET /explain` request refers to. */
@@ -82,12 +82,12 @@ function buildExplainRef(fields: Readonly<Record<string, unknown>>): ObjectRef {
 }
 
 /** Returns the minion that the unvalidated body of `POST /explain/preview` refers to. */
-export function explainRefOfBody(body: unknown): ObjectRef {
+export function getExplainRefFromBody(body: unknown): ObjectRef {
   return buildExplainRef(toFields(body));
 }
 
 /** Returns the event in the unvalidated body of `POST /events`, with its service as the namespace. */
-export function eventRefOfBody(body: unknown, service: string | undefined): ObjectRef {
+export function getEventRefFromBody(body: unknown, service: string | undefined): ObjectRef {
   const { type, id } = toFields(body);
   return { resource: 'events', namespace: service, name: toNonEmptyString(type), uid: toNonEmptyString(id) };
 }
@@ -97,12 +97,12 @@ function toFields(body: unknown): Readonly<Record<string, unknown>> {
 }
 
 /** Returns the pillar that the unvalidated body of `POST /pillars` or `POST /pillars/list` refers to. */
-export function pillarRefOfBody(body: unknown, subresource?: string): ObjectRef {
+export function getPillarRefFromBody(body: unknown, subresource?: string): ObjectRef {
   const fields = toFields(body);
   const tgtType = toNonEmptyString(fields.tgt_type);
   const tgtId = toNonEmptyString(fields.collection_id) ?? toNonEmptyString(fields.tgt_id);
   const name = toNonEmptyString(fields.name);
-  return pillarRef(
+  return buildPillarRef(
     {
       ...(tgtType === undefined ? {} : { tgtType }),
       ...(tgtId === undefined ? {} : { tgtId }),

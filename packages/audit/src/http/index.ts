@@ -1,12 +1,12 @@
-export type { Changed } from './changed.ts';
+export type { ChangedObject } from './changed.ts';
 export {
-  type Described,
   describeRequest,
-  eventRefOfBody,
-  explainRefOfBody,
-  pillarRefOfBody,
-  type RouteFacts,
+  getEventRefFromBody,
+  getExplainRefFromBody,
+  getPillarRefFromBody,
+  type RequestDescription,
+  type RouteInfo,
 } from './describe.ts';
 export { maskBody } from './masked-bodies.ts';
-export { type AuditPlugin, type AuditPluginOptions, auditPlugin, type RouteAudit } from './plugin.ts';
+export { type AuditPlugin, type AuditPluginOptions, createAuditPlugin, type RouteAudit } from './plugin.ts';
 export { AUDIT_MODES, type AuditMode } from './record.ts';

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import {
   secretField,
   zDefaultsPut,
-  zExplained,
+  zExplainResponse,
   zManualRunResult,
   zMasterCreated,
   zPillarCreate,
@@ -13,12 +13,12 @@ import {
   zPillarUnsealed,
   zPillarUpdate,
   zPillarVersions,
-  zProblem,
+  zProblemDocument,
   zTaskCreate,
   zTokenCreated,
   zValue,
 } from '@colonnade/contracts';
-import { canonicalText, fromPlain, toPlain, type Value } from '@colonnade/value';
+import { fromPlain, stringifyCanonical, toPlain, type Value } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
 import { z } from 'zod';
 import { fc } from '../../../../test/support/property.ts';
@@ -182,7 +182,7 @@ test('masks hook output, search terms and previewed values', () => {
     results: [{ ...result, message: MASK }],
   });
   const problem = { type: 't', title: 't', status: 409, detail: 'd', code: 'conflict', instance: 'i' };
-  assert.deepEqual(maskPlainBody(zProblem, { ...problem, said: 'hunter2' }, false), {
+  assert.deepEqual(maskPlainBody(zProblemDocument, { ...problem, said: 'hunter2' }, false), {
     ...problem,
     said: MASK,
   });
@@ -196,7 +196,7 @@ test('masks hook output, search terms and previewed values', () => {
   });
   const explanation = { clock: 1, master: 'm', minion_id: 'i', pillarenv: 'base', scopes: ['base'] };
   const keys = [buildKey({}), buildKey({ change: 0 })];
-  assert.deepEqual(maskPlainBody(zExplained, { ...explanation, keys }), {
+  assert.deepEqual(maskPlainBody(zExplainResponse, { ...explanation, keys }), {
     ...explanation,
     keys: [keys[0], { ...keys[1], value: MASK }],
   });
@@ -220,10 +220,10 @@ test('never leaks a value marked secret, wherever it appears', () => {
       const marked = markSecrets(body as unknown as Value);
       const masked = maskBody(zOuter, marked, true);
       assert.ok(masked !== undefined);
-      const text = canonicalText(masked);
+      const text = stringifyCanonical(masked);
       assert.doesNotMatch(text, /top-secret/u);
       // Nothing else is removed.
-      assert.equal(text.split('"open":').length, canonicalText(marked).split('"open":').length);
+      assert.equal(text.split('"open":').length, stringifyCanonical(marked).split('"open":').length);
     }),
     { numRuns: 200 },
   );

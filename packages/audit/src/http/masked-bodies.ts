@@ -1,9 +1,9 @@
-import { AUDIT_TRUNCATED, SECRET_MASK, secretFields, zProblem } from '@colonnade/contracts';
+import { AUDIT_TRUNCATED, SECRET_MASK, secretFields, zProblemDocument } from '@colonnade/contracts';
 import { parseValue, type Value } from '@colonnade/value';
 import { z } from 'zod';
 import { MAX_EVENT_BYTES } from '../event/build-event.ts';
 import type { AuditOutcome } from '../event/request.ts';
-import { type AuditLevel, isAtLeast } from '../policy/types.ts';
+import { type AuditLevel, isLevelAtLeast } from '../policy/types.ts';
 
 type Bodies = {
   level: AuditLevel;
@@ -27,9 +27,9 @@ const OMISSION_ANNOTATIONS = {
 } as const;
 
 /** Returns the bodies that the level requires, with their secrets masked. */
-export function recordBodies(bodies: Bodies): BodyFields {
+export function maskBodies(bodies: Bodies): BodyFields {
   const { level, status } = bodies;
-  if (!isAtLeast(level, 'Request')) return {};
+  if (!isLevelAtLeast(level, 'Request')) return {};
   const accepted = status < 400;
   const request = maskRequestBody(bodies, accepted);
   if (level !== 'RequestResponse') return request;
@@ -51,7 +51,7 @@ function maskResponseBody({ response, responseSchema }: Bodies, accepted: boolea
   const isBytes = typeof response === 'string' || response instanceof Uint8Array;
   if (!isBytes || response.length === 0) return {};
   if (response.length > MAX_EVENT_BYTES) return { annotations: { [AUDIT_TRUNCATED]: 'true' } };
-  const schema = accepted ? responseSchema : zProblem;
+  const schema = accepted ? responseSchema : zProblemDocument;
   const value = schema === undefined ? undefined : tryParse(response);
   const masked = schema === undefined || value === undefined ? undefined : maskBody(schema, value, accepted);
   return masked === undefined ? buildOmission('response', schema) : { responseObject: masked };

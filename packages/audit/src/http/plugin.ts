@@ -3,20 +3,20 @@ import type { Value } from '@colonnade/value';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import type { AuditRecorder } from '../event/auditor.ts';
-import { createBacklog } from '../event/backlog.ts';
+import { createAuditBacklog } from '../event/backlog.ts';
 import type { AuditOutcome, AuditUser } from '../event/request.ts';
-import type { AuditWatch } from '../event/watch.ts';
-import { type Changed, recordChanged } from './changed.ts';
-import { type Described, describeRequest } from './describe.ts';
-import { recordBodies } from './masked-bodies.ts';
+import type { AuditTelemetry } from '../event/watch.ts';
+import { type ChangedObject, recordChangedObjects } from './changed.ts';
+import { describeRequest, type RequestDescription } from './describe.ts';
+import { maskBodies } from './masked-bodies.ts';
 import {
   type AuditMode,
-  auditIdOf,
+  chooseAuditMode,
   createRequestRecord,
-  modeOf,
+  getClientAuditId,
+  getSourceIPs,
+  getUserAgent,
   type RequestRecord,
-  sourceIPsOf,
-  userAgentOf,
 } from './record.ts';
 
 /** A route's audit options, set in its `config.audit`. */
@@ -42,13 +42,13 @@ type RequestState = {
   auditID: string;
   record: RequestRecord | undefined;
   /** Set for a request that is recorded only if it fails. */
-  dropped?: Described;
+  dropped?: RequestDescription;
   /** Whether the error handler failed too. */
   panicked: boolean;
   /** The outcome to record when a streaming response ends. */
   pending: AuditOutcome | undefined;
   /** The objects that the handler changed besides the request's own. */
-  changed: Changed[];
+  changed: ChangedObject[];
 };
 
 declare module 'fastify' {
@@ -62,7 +62,7 @@ declare module 'fastify' {
 
 export type AuditPluginOptions = {
   auditor: AuditRecorder;
-  watch: AuditWatch;
+  watch: AuditTelemetry;
   /** AUDIT_MODE. If undefined, writes are strict and reads are batched. */
   mode: AuditMode | undefined;
   userOf: (request: FastifyRequest) => AuditUser;
@@ -72,7 +72,7 @@ export type AuditPluginOptions = {
    * Looks up details of the object that the URL lacks, or returns undefined. Called before the handler runs, or on a
    * 403 that prevents it from running.
    */
-  locate?: (request: FastifyRequest, description: Described) => Promise<ObjectRef | undefined>;
+  locate?: (request: FastifyRequest, description: RequestDescription) => Promise<ObjectRef | undefined>;
   /** Returns the service's additions to the final record. */
   outcomeOf?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'annotations'>;
   /** Selects requests that leave no record at all, such as those from an anonymous caller over the denial limit. */
@@ -101,12 +101,12 @@ type ErrorHandler = (
 ) => unknown;
 
 /** Records every request, like kube-apiserver's WithAudit, so that handlers don't have to. */
-export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
-  const backlog = createBacklog({ auditor: options.auditor, watch: options.watch });
-  const begin = (request: FastifyRequest, description: Described, denied: boolean) => {
+export function createAuditPlugin(options: AuditPluginOptions): AuditPlugin {
+  const backlog = createAuditBacklog({ auditor: options.auditor, watch: options.watch });
+  const begin = (request: FastifyRequest, description: RequestDescription, denied: boolean) => {
     const floor = request.routeOptions.config.audit?.floor === true;
     const { verb } = description;
-    const mode = modeOf({ asked: options.mode, verb, floor, denied });
+    const mode = chooseAuditMode({ asked: options.mode, verb, floor, denied });
     const span = options.auditor.begin(toAuditRequest(options, request, description, floor));
     // Hold the response until it is recorded, so that a caller cannot see a denial without leaving a record.
     const hold = floor || (denied && mode === 'blocking-strict');
@@ -146,7 +146,7 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
         const finalPayload = await finishRecord(options, state.record, request, reply, payload);
         if (state.changed.length === 0) return finalPayload;
         const batch = toAuditRequest(options, request, describe(request), true);
-        await recordChanged(options.auditor, backlog, batch, state.changed.splice(0));
+        await recordChangedObjects(options.auditor, backlog, batch, state.changed.splice(0));
         return finalPayload;
       });
     },
@@ -157,7 +157,7 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
 
 function getAuditState(request: FastifyRequest): RequestState {
   request.audit ??= {
-    auditID: auditIdOf(request) ?? request.id,
+    auditID: getClientAuditId(request) ?? request.id,
     record: undefined,
     panicked: false,
     pending: undefined,
@@ -166,7 +166,7 @@ function getAuditState(request: FastifyRequest): RequestState {
   return request.audit;
 }
 
-function describe(request: FastifyRequest): Described {
+function describe(request: FastifyRequest): RequestDescription {
   return describeRequest({
     method: request.method,
     route: request.is404 ? undefined : request.routeOptions.url,
@@ -175,7 +175,7 @@ function describe(request: FastifyRequest): Described {
   });
 }
 
-async function locate(options: AuditPluginOptions, request: FastifyRequest): Promise<Described> {
+async function locate(options: AuditPluginOptions, request: FastifyRequest): Promise<RequestDescription> {
   const description = describe(request);
   if (options.locate === undefined || description.objectRef === undefined) return description;
   const objectRef = await options.locate(request, description);
@@ -185,16 +185,16 @@ async function locate(options: AuditPluginOptions, request: FastifyRequest): Pro
 function toAuditRequest(
   options: AuditPluginOptions,
   request: FastifyRequest,
-  { verb, objectRef }: Described,
+  { verb, objectRef }: RequestDescription,
   floor: boolean,
 ) {
-  const userAgent = userAgentOf(request);
+  const userAgent = getUserAgent(request);
   return {
     verb,
     // Use the original URL, because the service may have rewritten it.
     requestURI: request.originalUrl,
     user: options.userOf(request),
-    sourceIPs: sourceIPsOf(request),
+    sourceIPs: getSourceIPs(request),
     auditID: getAuditState(request).auditID,
     floor,
     ...(objectRef === undefined ? {} : { objectRef }),
@@ -271,7 +271,7 @@ function getMaskedBodies(
 ) {
   const { request: requestSchema, response: responseSchema } = request.routeOptions.config.audit ?? {};
   const body = options.bodyOf(request);
-  return recordBodies({
+  return maskBodies({
     level,
     status: reply.statusCode,
     request: body,

@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import { isIP } from 'node:net';
-import { type AuditStage, ColonnadeError, hideTokens, isAuditId } from '@colonnade/contracts';
+import { type AuditStage, ColonnadeError, isAuditId, maskTokens } from '@colonnade/contracts';
 import type { FastifyRequest } from 'fastify';
 import type { RequestSpan } from '../event/auditor.ts';
-import type { Backlog } from '../event/backlog.ts';
+import type { AuditBacklog } from '../event/backlog.ts';
 import type { AuditOutcome } from '../event/request.ts';
-import type { AuditWatch } from '../event/watch.ts';
+import type { AuditTelemetry } from '../event/watch.ts';
 
 /** How a request waits for its records, like kube-apiserver's `--audit-log-mode`. */
 export const AUDIT_MODES = ['blocking-strict', 'blocking', 'batch'] as const;
@@ -25,23 +25,23 @@ type ModeInputs = {
 /**
  * By default, writes and denials use `blocking-strict` and reads use `batch`. A request with a floor is always strict.
  */
-export function modeOf({ asked, verb, floor, denied }: ModeInputs): AuditMode {
+export function chooseAuditMode({ asked, verb, floor, denied }: ModeInputs): AuditMode {
   if (floor) return 'blocking-strict';
   if (asked !== undefined) return asked;
   return READ_VERBS.has(verb) && !denied ? 'batch' : 'blocking-strict';
 }
 
 /** Returns the client's Audit-ID, or undefined if it is missing, malformed or contains a token. */
-export function auditIdOf(request: FastifyRequest): string | undefined {
+export function getClientAuditId(request: FastifyRequest): string | undefined {
   const header = request.headers['audit-id'];
-  return isAuditId(header) && hideTokens(header) === header ? header : undefined;
+  return isAuditId(header) && maskTokens(header) === header ? header : undefined;
 }
 
 /**
  * Returns the User-Agent header, if any. Node.js decodes headers as Latin-1, so bytes that are valid UTF-8 are decoded
  * again.
  */
-export function userAgentOf({ headers }: FastifyRequest): string | undefined {
+export function getUserAgent({ headers }: FastifyRequest): string | undefined {
   const header = headers['user-agent'];
   if (header === undefined || !/[^\x00-\x7f]/u.test(header)) return header;
   const bytes = Buffer.from(header, 'latin1');
@@ -52,7 +52,7 @@ export function userAgentOf({ headers }: FastifyRequest): string | undefined {
  * Returns the addresses that a request came through, from the client to the direct peer. X-Forwarded-For entries count
  * only if Fastify's `trustProxy` trusts the proxy that added them.
  */
-export function sourceIPsOf(request: FastifyRequest): string[] {
+export function getSourceIPs(request: FastifyRequest): string[] {
   const hops = (request.ips ?? [request.ip]).filter((hop) => isIP(hop) !== 0);
   return hops.toReversed();
 }
@@ -72,8 +72,8 @@ export type RequestRecord = {
 
 type RecordOptions = {
   span: RequestSpan;
-  backlog: Backlog;
-  watch: AuditWatch;
+  backlog: AuditBacklog;
+  watch: AuditTelemetry;
   mode: AuditMode;
   /** Whether to withhold the response if the final record cannot be stored. */
   hold: boolean;

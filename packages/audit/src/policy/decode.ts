@@ -1,10 +1,13 @@
-import { type Node, policyError, quote } from './read-document.ts';
+import { createPolicyError, type DocumentNode, quote } from './read-document.ts';
 
 /** The path being decoded, and the warnings collected so far. */
 type DecodeContext = { faults: Set<string>; path: string };
 
 /** Decodes into an existing value, as Go does. For most types, `null` leaves that value unchanged. */
-export type Decoder<T> = { zero: () => T; decode: (context: DecodeContext, node: Node, into: T) => T };
+export type Decoder<T> = {
+  zero: () => T;
+  decode: (context: DecodeContext, node: DocumentNode, into: T) => T;
+};
 
 const MAX_WARNINGS = 100;
 
@@ -15,13 +18,16 @@ const MAX_WARNINGS = 100;
  * "rules[0].levle"`
  * @throws ColonnadeError `misconfigured`, naming the field that has the wrong type
  */
-export function decodeAll<T>(decoder: Decoder<T>, node: Node): { value: T; faults: readonly string[] } {
+export function decodeDocument<T>(
+  decoder: Decoder<T>,
+  node: DocumentNode,
+): { value: T; faults: readonly string[] } {
   const warnings = new Set<string>();
   const value = decoder.decode({ faults: warnings, path: '' }, node, decoder.zero());
   return { value, faults: [...warnings] };
 }
 
-function scalar<T>(zero: T, expected: string, read: (node: Node) => T | undefined): Decoder<T> {
+function scalar<T>(zero: T, expected: string, read: (node: DocumentNode) => T | undefined): Decoder<T> {
   const decode: Decoder<T>['decode'] = (context, node, into) => {
     if (node.kind === 'null') return into;
     return read(node) ?? throwWrongType(context, expected);
@@ -30,7 +36,7 @@ function scalar<T>(zero: T, expected: string, read: (node: Node) => T | undefine
 }
 
 export const text = scalar('', 'a string', (node) => (node.kind === 'string' ? node.value : undefined));
-export const flag = scalar(false, 'true or false', (node) => (node.kind === 'bool' ? node.value : undefined));
+export const bool = scalar(false, 'true or false', (node) => (node.kind === 'bool' ? node.value : undefined));
 export const int64 = scalar(0n, 'a whole number', (node) => {
   if (node.kind !== 'number' || !/^-?[0-9]+$/u.test(node.text)) return undefined;
   const value = BigInt(node.text);
@@ -77,7 +83,7 @@ export function list<T>(itemDecoder: Decoder<T>): Decoder<readonly T[]> {
   };
 }
 
-export function mapOf<T>(valueDecoder: Decoder<T>): Decoder<ReadonlyMap<string, T>> {
+export function map<T>(valueDecoder: Decoder<T>): Decoder<ReadonlyMap<string, T>> {
   return {
     zero: () => new Map(),
     decode(context, node, into) {
@@ -113,9 +119,9 @@ export function struct<T extends object>(fields: { readonly [K in keyof T]: Deco
  */
 function* iterateFields(
   context: DecodeContext,
-  node: Node,
+  node: DocumentNode,
   isKnown = (_name: string) => true,
-): Generator<readonly [key: string, value: Node, inner: DecodeContext]> {
+): Generator<readonly [key: string, value: DocumentNode, inner: DecodeContext]> {
   if (node.kind !== 'map') return throwWrongType(context, 'a map');
   const seen = new Set<string>();
   for (const [key, value] of node.entries) {
@@ -139,5 +145,5 @@ function isRfc3339(text: string): boolean {
 }
 
 function throwWrongType(context: DecodeContext, expected: string): never {
-  throw policyError(`must be ${expected}`, context.path === '' ? 'the policy' : context.path);
+  throw createPolicyError(`must be ${expected}`, context.path === '' ? 'the policy' : context.path);
 }

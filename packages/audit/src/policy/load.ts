@@ -1,7 +1,13 @@
 import { AUDIT_LEVELS, AUDIT_STAGES, LIMITS } from '@colonnade/contracts';
-import { decodeAll } from './decode.ts';
-import { policyType, type RawPolicy } from './policy-type.ts';
-import { type Node, policyError, quote, readJson, readYaml } from './read-document.ts';
+import { decodeDocument } from './decode.ts';
+import { policyDecoder, type RawPolicy } from './policy-type.ts';
+import {
+  createPolicyError,
+  type DocumentNode,
+  parseJsonDocument,
+  parseYamlDocument,
+  quote,
+} from './read-document.ts';
 
 import type { AuditPolicy } from './types.ts';
 
@@ -81,31 +87,32 @@ export function loadPolicy(input: string | Uint8Array, options: { strict: boolea
   const { node, warnings } = parseInput(input);
   const version = checkKind(node);
   if (version !== VERSION) warnings.push(`apiVersion ${version} is outdated and is read as ${VERSION}`);
-  const { value, faults: decodeWarnings } = decodeAll(policyType, node);
+  const { value, faults: decodeWarnings } = decodeDocument(policyDecoder, node);
   warnings.push(...decodeWarnings);
   const problems = findPolicyProblems(value);
   if (problems.length > 0) throw toPolicyError(problems);
   if (options.strict && warnings.length > 0) {
-    throw policyError(`rejected because strict mode treats warnings as errors: ${warnings.join('; ')}`);
+    throw createPolicyError(`rejected because strict mode treats warnings as errors: ${warnings.join('; ')}`);
   }
   const { rules, omitStages, omitManagedFields } = value as AuditPolicy;
   return { policy: { rules, omitStages, omitManagedFields }, warnings };
 }
 
-function parseInput(input: string | Uint8Array): { node: Node; warnings: string[] } {
+function parseInput(input: string | Uint8Array): { node: DocumentNode; warnings: string[] } {
   const bytes = typeof input === 'string' ? Buffer.from(input) : input;
-  if (bytes.length > MAX_BYTES) throw policyError(`larger than ${MAX_BYTES} bytes`);
+  if (bytes.length > MAX_BYTES) throw createPolicyError(`larger than ${MAX_BYTES} bytes`);
   const text = Buffer.from(bytes).toString('utf8');
-  if (/^\s*\{/u.test(text) && !text.startsWith('\ufeff')) return { node: readJson(text), warnings: [] };
-  if (!Buffer.from(text).equals(bytes)) throw policyError('not valid UTF-8');
+  if (/^\s*\{/u.test(text) && !text.startsWith('\ufeff'))
+    return { node: parseJsonDocument(text), warnings: [] };
+  if (!Buffer.from(text).equals(bytes)) throw createPolicyError('not valid UTF-8');
   // YAML forbids these characters, but the parser would accept them.
   const control = text.search(/[\0-\x08\x0b\x0c\x0e-\x1f\x7f\x80-\x84\x86-\x9f\ufffe\uffff]|(?!^)\ufeff/u);
   if (control >= 0)
-    throw policyError(
+    throw createPolicyError(
       'control characters are not allowed',
       `line ${text.slice(0, control).split('\n').length}`,
     );
-  const { node, duplicates, ignoredDocuments } = readYaml(text);
+  const { node, duplicates, ignoredDocuments } = parseYamlDocument(text);
   const warnings = duplicates.length === 0 ? [] : [['yaml: unmarshal errors:', ...duplicates].join('\n  ')];
   if (ignoredDocuments > 0) warnings.push('only the first YAML document is read');
   return { node, warnings };
@@ -115,23 +122,23 @@ function parseInput(input: string | Uint8Array): { node: Node; warnings: string[
  * Checks the kind and returns the apiVersion. Kubernetes treats a missing kind as Policy, and matches both field names
  * case-insensitively.
  */
-function checkKind(node: Node): string {
-  if (node.kind !== 'map') throw policyError('a policy must be a mapping', 'the policy');
+function checkKind(node: DocumentNode): string {
+  if (node.kind !== 'map') throw createPolicyError('a policy must be a mapping', 'the policy');
   const version = findStringField(node, 'apiVersion') ?? '';
   const kind = findStringField(node, 'kind') ?? '';
   if (version !== VERSION && version !== OLD_VERSION) {
-    throw policyError(version === '' ? `missing: ${VERSION}` : `must be ${VERSION}`, 'apiVersion');
+    throw createPolicyError(version === '' ? `missing: ${VERSION}` : `must be ${VERSION}`, 'apiVersion');
   }
-  if (kind !== '' && kind !== 'Policy') throw policyError('must be Policy', 'kind');
+  if (kind !== '' && kind !== 'Policy') throw createPolicyError('must be Policy', 'kind');
   return version;
 }
 
-function findStringField(node: Node & { kind: 'map' }, name: string): string | undefined {
+function findStringField(node: DocumentNode & { kind: 'map' }, name: string): string | undefined {
   let fieldValue: string | undefined;
   for (const [key, value] of node.entries) {
     if (foldCase(key) !== foldCase(name)) continue;
     if (value.kind === 'string') fieldValue = value.value;
-    else if (value.kind !== 'null') throw policyError('must be a string', key);
+    else if (value.kind !== 'null') throw createPolicyError('must be a string', key);
   }
   return fieldValue;
 }
@@ -146,5 +153,5 @@ function toPolicyError(problems: readonly PolicyProblem[]): Error {
     text: `${location}: ${why}`,
   }));
   const texts = [first?.text, ...others.map(({ text }) => text)];
-  return policyError(texts.join('; ').slice((first?.place.length ?? 0) + 2), first?.place);
+  return createPolicyError(texts.join('; ').slice((first?.place.length ?? 0) + 2), first?.place);
 }

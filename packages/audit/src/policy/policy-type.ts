@@ -1,4 +1,4 @@
-import { anything, type Decoder, flag, int64, list, mapOf, optional, struct, text, time } from './decode.ts';
+import { anything, bool, type Decoder, int64, list, map, optional, struct, text, time } from './decode.ts';
 
 const stringList = list(text);
 
@@ -14,8 +14,8 @@ const objectMeta = struct({
   creationTimestamp: time,
   deletionTimestamp: time,
   deletionGracePeriodSeconds: int64,
-  labels: mapOf(text),
-  annotations: mapOf(text),
+  labels: map(text),
+  annotations: map(text),
   finalizers: stringList,
   ownerReferences: list(
     struct({
@@ -23,8 +23,8 @@ const objectMeta = struct({
       kind: text,
       name: text,
       uid: text,
-      controller: flag,
-      blockOwnerDeletion: flag,
+      controller: bool,
+      blockOwnerDeletion: bool,
     }),
   ),
   managedFields: list(
@@ -41,7 +41,7 @@ const objectMeta = struct({
 });
 
 /** audit.k8s.io/v1 Policy. */
-export const policyType = struct({
+export const policyDecoder = struct({
   kind: text,
   apiVersion: text,
   metadata: objectMeta,
@@ -55,12 +55,12 @@ export const policyType = struct({
       namespaces: stringList,
       nonResourceURLs: stringList,
       omitStages: stringList,
-      omitManagedFields: optional(flag),
+      omitManagedFields: optional(bool),
     }),
   ),
   omitStages: stringList,
-  omitManagedFields: flag,
+  omitManagedFields: bool,
 });
 
 /** A decoded Policy whose strings have not been validated yet. */
-export type RawPolicy = typeof policyType extends Decoder<infer T> ? T : never;
+export type RawPolicy = typeof policyDecoder extends Decoder<infer T> ? T : never;

@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { findYamlSlip, parseValue, ValueError } from '@colonnade/value';
+import { findYamlMistake, parseValue, ValueError } from '@colonnade/value';
 import {
   type Alias,
   isAlias,
@@ -17,14 +17,14 @@ import {
 import { resolveScalar } from './scalar.ts';
 
 /** An untyped parsed document. Maps keep all their entries in order, including duplicate keys. */
-export type Node =
+export type DocumentNode =
   | { kind: 'null' }
   | { kind: 'bool'; value: boolean }
   /** A number, kept as a string in JSON notation. */
   | { kind: 'number'; text: string }
   | { kind: 'string'; value: string }
-  | { kind: 'list'; items: readonly Node[] }
-  | { kind: 'map'; entries: readonly (readonly [key: string, value: Node])[] };
+  | { kind: 'list'; items: readonly DocumentNode[] }
+  | { kind: 'map'; entries: readonly (readonly [key: string, value: DocumentNode])[] };
 
 /** The nesting limit for a policy file: far more than a policy needs, and far less than the stack can handle. */
 const MAX_DEPTH = 500;
@@ -33,7 +33,7 @@ const MAX_DEPTH = 500;
  * Builds the error for an invalid policy.
  * @param location a path such as `rules[0].level`, or a line and column
  */
-export function policyError(reason: string, location?: string, cause?: unknown): ColonnadeError {
+export function createPolicyError(reason: string, location?: string, cause?: unknown): ColonnadeError {
   return new ColonnadeError('misconfigured', location === undefined ? reason : `${location}: ${reason}`, {
     ...(location === undefined ? {} : { field: location }),
     ...(cause === undefined ? {} : { cause }),
@@ -49,7 +49,7 @@ export function quote(text: string): string {
 }
 
 type ParsedYaml = {
-  node: Node;
+  node: DocumentNode;
   /** Duplicate keys, in go-yaml's wording: `line 7: key "level" already set in map`. */
   duplicates: readonly string[];
   /** The number of documents after the first, which Kubernetes ignores. */
@@ -71,7 +71,7 @@ type ParseState = {
  * keeps its last value, keys are sorted, `yes` is true, and merge keys apply where they appear.
  * @throws ColonnadeError `misconfigured`, with the line and column
  */
-export function readYaml(text: string): ParsedYaml {
+export function parseYamlDocument(text: string): ParsedYaml {
   const lines = new LineCounter();
   const documents = parseAllDocuments(text, {
     version: '1.1',
@@ -87,9 +87,9 @@ export function readYaml(text: string): ParsedYaml {
   const directives = document.warnings.filter(({ code }) => code === 'BAD_DIRECTIVE');
   const [error] = [...document.errors, ...directives];
   if (error !== undefined) {
-    const mistake = findYamlSlip(text, error.pos[0]);
+    const mistake = findYamlMistake(text, error.pos[0]);
     const { line, col } = lines.linePos(mistake?.offset ?? error.pos[0]);
-    throw policyError(
+    throw createPolicyError(
       `not valid YAML: ${mistake?.what ?? error.code.toLowerCase().replaceAll('_', ' ')}`,
       `line ${line} column ${col}`,
       error,
@@ -107,21 +107,21 @@ export function readYaml(text: string): ParsedYaml {
  * U+FFFD. `JSON.parse` only checks the syntax. The nodes come from the YAML parser, since all JSON is YAML.
  * @throws ColonnadeError `misconfigured`, with the location of the error
  */
-export function readJson(text: string): Node {
+export function parseJsonDocument(text: string): DocumentNode {
   try {
     JSON.parse(text);
   } catch (cause) {
-    throw policyError('not valid JSON', locateSyntaxError(text), cause);
+    throw createPolicyError('not valid JSON', locateSyntaxError(text), cause);
   }
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, logLevel: 'silent' } as const;
   const { contents, errors } = parseDocument(text, options);
   if (errors.some(({ code }) => code === 'RESOURCE_EXHAUSTION'))
-    throw policyError(`nested more than ${MAX_DEPTH} levels deep`);
+    throw createPolicyError(`nested more than ${MAX_DEPTH} levels deep`);
   return toJsonNode(contents, 0);
 }
 
-function toJsonNode(node: unknown, depth: number): Node {
-  if (depth > MAX_DEPTH) throw policyError(`nested more than ${MAX_DEPTH} levels deep`);
+function toJsonNode(node: unknown, depth: number): DocumentNode {
+  if (depth > MAX_DEPTH) throw createPolicyError(`nested more than ${MAX_DEPTH} levels deep`);
   if (isSeq(node)) return { kind: 'list', items: node.items.map((item) => toJsonNode(item, depth + 1)) };
   if (isMap(node)) {
     const entries = node.items.map(
@@ -159,22 +159,22 @@ function locateSyntaxError(text: string): string | undefined {
  * Rejects infinite numbers, because Kubernetes converts YAML to JSON, which cannot represent them. Only the last value
  * of a duplicate key is checked.
  */
-function checkFinite(node: Node): void {
-  if (node.kind === 'number' && node.text === 'NaN') throw policyError('numbers must be finite');
+function checkFinite(node: DocumentNode): void {
+  if (node.kind === 'number' && node.text === 'NaN') throw createPolicyError('numbers must be finite');
   if (node.kind === 'list') for (const item of node.items) checkFinite(item);
   if (node.kind === 'map') for (const [, value] of node.entries) checkFinite(value);
 }
 
-function readNode(state: ParseState, node: unknown, depth: number): Node {
+function readNode(state: ParseState, node: unknown, depth: number): DocumentNode {
   countNode(state);
   const { anchor = 'a' } = (node ?? {}) as { anchor?: string };
   if (!/^[\w-]+$/u.test(anchor))
-    throw policyError(
+    throw createPolicyError(
       'an anchor name has characters other than letters and digits',
       formatLocation(state, node),
     );
   if (depth > MAX_DEPTH)
-    throw policyError(`nested more than ${MAX_DEPTH} levels deep`, formatLocation(state, node));
+    throw createPolicyError(`nested more than ${MAX_DEPTH} levels deep`, formatLocation(state, node));
   if (isAlias(node)) return readAlias(state, node, depth);
   if (isSeq(node)) {
     return withCycleGuard(state, node, () => ({
@@ -191,38 +191,38 @@ function countNode(state: ParseState): void {
   state.nodes += 1;
   if (state.aliasDepth > 0) state.aliased += 1;
   if (state.aliased > 100 && state.nodes > 1000 && state.aliased / state.nodes > 0.99) {
-    throw policyError('aliases expand the document too much');
+    throw createPolicyError('aliases expand the document too much');
   }
-  if (state.nodes > 400_000) throw policyError('the document has more than 400,000 nodes');
+  if (state.nodes > 400_000) throw createPolicyError('the document has more than 400,000 nodes');
 }
 
-function withCycleGuard(state: ParseState, node: object, read: () => Node): Node {
-  if (state.open.has(node)) throw policyError('an anchor contains itself', formatLocation(state, node));
+function withCycleGuard(state: ParseState, node: object, read: () => DocumentNode): DocumentNode {
+  if (state.open.has(node)) throw createPolicyError('an anchor contains itself', formatLocation(state, node));
   state.open.add(node);
   const result = read();
   state.open.delete(node);
   return result;
 }
 
-function readAlias(state: ParseState, alias: Alias, depth: number): Node {
+function readAlias(state: ParseState, alias: Alias, depth: number): DocumentNode {
   const target = alias.resolve(state.document);
   if (target === undefined)
-    throw policyError('an alias refers to an unknown anchor', formatLocation(state, alias));
+    throw createPolicyError('an alias refers to an unknown anchor', formatLocation(state, alias));
   state.aliasDepth += 1;
   const node = readNode(state, target, depth + 1);
   state.aliasDepth -= 1;
   return node;
 }
 
-function readMap(state: ParseState, map: YAMLMap, depth: number): Node {
-  const values = new Map<string, Node>();
+function readMap(state: ParseState, map: YAMLMap, depth: number): DocumentNode {
+  const values = new Map<string, DocumentNode>();
   fillMap(state, map, values, depth);
   const entries = [...values].map(([key, value]) => [key.slice(key.indexOf(':') + 1), value] as const);
   entries.sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   return { kind: 'map', entries };
 }
 
-function fillMap(state: ParseState, map: YAMLMap, values: Map<string, Node>, depth: number): void {
+function fillMap(state: ParseState, map: YAMLMap, values: Map<string, DocumentNode>, depth: number): void {
   for (const pair of map.items) {
     if (isMergeKey(pair.key)) {
       mergeInto(state, pair.value, values, depth);
@@ -243,7 +243,12 @@ function isMergeKey(key: unknown): boolean {
   );
 }
 
-function mergeInto(state: ParseState, value: unknown, values: Map<string, Node>, depth: number): void {
+function mergeInto(
+  state: ParseState,
+  value: unknown,
+  values: Map<string, DocumentNode>,
+  depth: number,
+): void {
   if (isSeq(value)) {
     // Merge in reverse, so that earlier items in the list win.
     for (const item of value.items.toReversed()) mergeInto(state, requireMap(state, item), values, depth + 1);
@@ -251,7 +256,8 @@ function mergeInto(state: ParseState, value: unknown, values: Map<string, Node>,
   }
   const target = isAlias(value) ? value.resolve(state.document) : value;
   countNode(state);
-  if (!isMap(target)) throw policyError('<< needs a map or a list of maps', formatLocation(state, value));
+  if (!isMap(target))
+    throw createPolicyError('<< needs a map or a list of maps', formatLocation(state, value));
   withCycleGuard(state, target, () => {
     fillMap(state, target, values, depth + 1);
     return { kind: 'null' };
@@ -261,7 +267,7 @@ function mergeInto(state: ParseState, value: unknown, values: Map<string, Node>,
 function requireMap(state: ParseState, item: unknown): unknown {
   const target = isAlias(item) ? item.resolve(state.document) : item;
   if (isMap(target)) return item;
-  throw policyError('<< needs a map or a list of maps', formatLocation(state, item));
+  throw createPolicyError('<< needs a map or a list of maps', formatLocation(state, item));
 }
 
 /**
@@ -273,14 +279,14 @@ function readKey(state: ParseState, key: unknown, depth: number): { id: string; 
   if (node.kind === 'string') return { id: `string:${node.value}`, shown: quote(node.value) };
   if (node.kind === 'number') return { id: `number:${node.text}`, shown: node.text };
   if (node.kind === 'bool') return { id: `bool:${node.value}`, shown: String(node.value) };
-  throw policyError('a key is not a string', formatLocation(state, key));
+  throw createPolicyError('a key is not a string', formatLocation(state, key));
 }
 
 const CORE_TAGS = ['str', 'int', 'float', 'bool', 'null', 'timestamp'].map(
   (name) => `tag:yaml.org,2002:${name}`,
 );
 
-function readScalar(state: ParseState, node: { value: unknown; type?: unknown; tag?: string }): Node {
+function readScalar(state: ParseState, node: { value: unknown; type?: unknown; tag?: string }): DocumentNode {
   const text = String(node.value ?? '');
   const { tag } = node;
   if (tag === 'tag:yaml.org,2002:binary') {
@@ -302,7 +308,7 @@ function checkTag(state: ParseState, node: unknown, tag: string, kind: string): 
   const expectedKind = tag.slice(tag.lastIndexOf(':') + 1);
   if (expectedKind === kind || (expectedKind === 'float' && kind === 'int')) return;
   if (expectedKind === 'timestamp' && kind === 'string') return;
-  throw policyError(
+  throw createPolicyError(
     `a value of type ${kind} cannot be tagged !!${expectedKind}`,
     formatLocation(state, node),
   );

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadPolicy } from './load.ts';
-import { reviewPolicy } from './review.ts';
+import { lintPolicy } from './review.ts';
 
 const lint = (...rules: object[]) =>
-  reviewPolicy(
+  lintPolicy(
     loadPolicy(JSON.stringify({ apiVersion: 'audit.k8s.io/v1', rules }), { strict: true }).policy,
   ).join('\n');
 

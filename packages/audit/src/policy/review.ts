@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { compileRuleFinder } from './evaluate.ts';
-import { type AuditPolicy, isAtLeast, type PolicyRule } from './types.ts';
+import { type AuditPolicy, isLevelAtLeast, type PolicyRule } from './types.ts';
 
 const LIST_FIELDS = ['users', 'userGroups', 'verbs', 'namespaces', 'resources', 'nonResourceURLs'] as const;
 
@@ -8,7 +8,7 @@ const LIST_FIELDS = ['users', 'userGroups', 'verbs', 'namespaces', 'resources', 
  * Returns warnings about a valid policy: rules that a single earlier rule shadows, and rules that record Kubernetes
  * Secrets.
  */
-export function reviewPolicy({ rules }: AuditPolicy): string[] {
+export function lintPolicy({ rules }: AuditPolicy): string[] {
   const findRule = compileRuleFinder(rules);
   return rules.flatMap((rule, index) => {
     const shadowingIndex = rules.slice(0, index).findIndex((other) => covers(other, rule));
@@ -27,7 +27,7 @@ export function reviewPolicy({ rules }: AuditPolicy): string[] {
         path: '',
       }) === index;
     const verbs = ['create', 'update', 'patch', ...(rule.level === 'RequestResponse' ? ['get', 'list'] : [])];
-    if (!isAtLeast(rule.level, 'Request') || !verbs.some(appliesToSecrets)) return [];
+    if (!isLevelAtLeast(rule.level, 'Request') || !verbs.some(appliesToSecrets)) return [];
     return `rules[${index}] makes a kube-apiserver record the contents of Secrets: put a Metadata rule for secrets before it`;
   });
 }

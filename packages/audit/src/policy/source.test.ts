@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { recordingWatch } from '../../test/support.ts';
+import { createRecordingTelemetry } from '../../test/support.ts';
 import { openPolicySource, type PolicySource } from './source.ts';
 
 const buildPolicyYaml = (level: string) =>
@@ -28,7 +28,7 @@ async function prepare(level = 'Request') {
   const dir = await tempDir('policy');
   const file = path.join(dir.path, 'policy.yaml');
   await writeFile(file, buildPolicyYaml(level));
-  const { watch, told } = recordingWatch();
+  const { watch, told } = createRecordingTelemetry();
   const open = (pollMs = 10) => openPolicySource({ file, strict: false, watch, pollMs });
   return { file, open, watch, told, dir: dir.path, [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose]() };
 }

@@ -2,10 +2,10 @@ import { readFileSync, statSync } from 'node:fs';
 import type { Flows } from '@colonnade/service-kit/flow';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { watchFiles } from '@colonnade/service-kit/watch-files';
-import { type AuditWatch, silentWatch } from '../event/watch.ts';
+import { type AuditTelemetry, noopAuditTelemetry } from '../event/watch.ts';
 import { compilePolicy, type PolicyEvaluator } from './evaluate.ts';
 import { loadPolicy } from './load.ts';
-import { policyError } from './read-document.ts';
+import { createPolicyError } from './read-document.ts';
 import type { AuditPolicy, PolicyRule } from './types.ts';
 
 /** The current policy. Disposing it stops watching for changes. */
@@ -23,7 +23,7 @@ export type PolicySourceOptions = {
   file: string | undefined;
   /** Treats warnings as errors. */
   strict: boolean;
-  watch: Pick<AuditWatch, 'policyLoaded' | 'policyRefused'>;
+  watch: Pick<AuditTelemetry, 'policyLoaded' | 'policyRefused'>;
   /** Tells `colonnade health` while the file is unusable. */
   flows?: Flows;
   pollMs?: number;
@@ -88,7 +88,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
     run: poll,
     logFailure: (error) => watch.policyRefused({ error }),
   });
-  const fileWatcher = watchFiles(flows, [[file, () => load(read(file), strict, silentWatch, file)]]);
+  const fileWatcher = watchFiles(flows, [[file, () => load(read(file), strict, noopAuditTelemetry, file)]]);
   const onSignal = () => void reload();
   process.on('SIGHUP', onSignal);
   return {
@@ -122,7 +122,7 @@ function load(text: Buffer, strict: boolean, telemetry: PolicySourceOptions['wat
     telemetry.policyLoaded({ rules: policy.rules.length, warnings });
     return compilePolicy(policy);
   } catch (cause) {
-    throw policyError(`audit policy ${file}: ${(cause as Error).message}`, undefined, cause);
+    throw createPolicyError(`audit policy ${file}: ${(cause as Error).message}`, undefined, cause);
   }
 }
 
@@ -130,7 +130,7 @@ function read(file: string): Buffer {
   try {
     return readFileSync(file);
   } catch (cause) {
-    throw policyError(`audit policy ${file}: cannot be read`, undefined, cause);
+    throw createPolicyError(`audit policy ${file}: cannot be read`, undefined, cause);
   }
 }
 

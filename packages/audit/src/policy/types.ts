@@ -53,6 +53,6 @@ export type AuditDecision = {
 };
 
 /** Whether `level` records at least as much as `minimum`. */
-export function isAtLeast(level: AuditLevel, minimum: AuditLevel): boolean {
+export function isLevelAtLeast(level: AuditLevel, minimum: AuditLevel): boolean {
   return AUDIT_LEVELS.indexOf(level) >= AUDIT_LEVELS.indexOf(minimum);
 }

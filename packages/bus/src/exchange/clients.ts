@@ -1,7 +1,7 @@
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import type { Msg, NatsConnection, Subscription } from '@nats-io/transport-node';
-import { CONNECTIONS_SUBJECT, LOGIN_SUBJECT, OUTSIDE, subjectsOfService } from './config.ts';
-import { issuerOf } from './keys.ts';
+import { CONNECTIONS_SUBJECT, getServiceSubjects, LOGIN_SUBJECT, OUTSIDE_ACCOUNT } from './config.ts';
+import { createJwtIssuer } from './keys.ts';
 
 /** One host of an outside service. */
 export type ExchangeClient = { service: string; enrolment: string };
@@ -20,7 +20,11 @@ export type Publication = {
 };
 
 /** Identifies a client by user name and password, or returns undefined to reject the login. Must not throw. */
-export type Admit = (user: string, password: string, address: string) => Promise<ExchangeClient | undefined>;
+export type AuthenticateClient = (
+  user: string,
+  password: string,
+  address: string,
+) => Promise<ExchangeClient | undefined>;
 
 type Login = {
   user_nkey: string;
@@ -39,8 +43,12 @@ const LOGIN_LIFETIME_S = 3600;
 const SUBSCRIPTIONS_PER_CLIENT = 64;
 
 /** Answers the server's auth callout for each login. */
-export function serveLogins(auth: NatsConnection, key: string, authenticate: Admit): Subscription {
-  const { signJwt } = issuerOf(key);
+export function serveLogins(
+  auth: NatsConnection,
+  key: string,
+  authenticate: AuthenticateClient,
+): Subscription {
+  const { signJwt } = createJwtIssuer(key);
   const handleLogin = async (message: Msg) => {
     const claims = Buffer.from(message.string().split('.')[1] ?? '', 'base64url').toString();
     const {
@@ -67,7 +75,7 @@ export function serveLogins(auth: NatsConnection, key: string, authenticate: Adm
 
 function buildClaims({ service, enrolment }: ExchangeClient) {
   return {
-    aud: OUTSIDE,
+    aud: OUTSIDE_ACCOUNT,
     name: `${service}/${enrolment}`,
     exp: Math.floor(Date.now() / 1000) + LOGIN_LIFETIME_S,
     nats: {
@@ -76,7 +84,7 @@ function buildClaims({ service, enrolment }: ExchangeClient) {
       subs: SUBSCRIPTIONS_PER_CLIENT,
       data: -1,
       payload: LIMITS.httpBodyBytes,
-      pub: { allow: Object.values(subjectsOfService(service)) },
+      pub: { allow: Object.values(getServiceSubjects(service)) },
       sub: { allow: [`_INBOX.${service}.>`] },
     },
   };
@@ -98,7 +106,7 @@ export function servePublications(
   const createResponder = (reply: string | undefined) => (body: object) => {
     if (reply && !connection.isClosed()) connection.publish(reply, JSON.stringify(body));
   };
-  return connection.subscribe(subjectsOfService('*').publish, {
+  return connection.subscribe(getServiceSubjects('*').publish, {
     queue: QUEUE,
     callback(error, message) {
       const from = error === null ? findSender(message) : undefined;
@@ -127,7 +135,9 @@ function findSender({ headers, subject }: Msg): ExchangeClient | undefined {
   try {
     const { acc, user } = JSON.parse(headers?.last('Nats-Request-Info') ?? '');
     const sender = parseClientName(user);
-    return acc === OUTSIDE && subject === subjectsOfService(sender.service).publish ? sender : undefined;
+    return acc === OUTSIDE_ACCOUNT && subject === getServiceSubjects(sender.service).publish
+      ? sender
+      : undefined;
   } catch {
     return undefined;
   }
@@ -153,7 +163,7 @@ export async function disconnectClients(
       (connection) => connection.authorized_user ?? '',
     )) {
       if (!name.includes('/') || !(await isRevoked(parseClientName(name)))) continue;
-      for (const { cid } of connections) await kick(system, server.id, cid);
+      for (const { cid } of connections) await kickConnection(system, server.id, cid);
     }
   }
 }
@@ -163,7 +173,7 @@ export async function disconnectClients(
  * @returns false if the server has no such connection
  * @throws the NATS client's error
  */
-export async function kick(system: NatsConnection, server: string, cid: number): Promise<boolean> {
+export async function kickConnection(system: NatsConnection, server: string, cid: number): Promise<boolean> {
   const reply = await system.request(`$SYS.REQ.SERVER.${server}.KICK`, JSON.stringify({ cid }));
   return reply.json<{ error?: unknown }>().error === undefined;
 }

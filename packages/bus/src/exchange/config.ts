@@ -1,13 +1,13 @@
-import { issuerOf, type OwnAccount, userOf } from './keys.ts';
+import { createJwtIssuer, deriveUserKey, type InternalAccount } from './keys.ts';
 
 /**
  * The account shared by all outside services. It has no streams, so they cannot reach one by choosing a reply subject.
  */
-export const OUTSIDE = 'OUTSIDE';
+export const OUTSIDE_ACCOUNT = 'OUTSIDE';
 export const INBOX_PREFIX = 'INBOX_';
 export const EXCHANGE_PAYLOAD_BYTES = 1024 * 1024;
 export const LOGIN_SUBJECT = '$SYS.REQ.USER.AUTH';
-export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE}.CONNZ`;
+export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE_ACCOUNT}.CONNZ`;
 
 /**
  * After a plain `nak`, the server redelivers immediately. However, it ignores a `nak` whose delivery number is 0, and
@@ -15,11 +15,11 @@ export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE}.CONNZ`;
  * `$JS.ACK.stream.consumer.attempt.event.delivery.time.pending` to
  * `$JS.ACK.stream.consumer.attempt.event.0.delivery.pending`.
  */
-export const MAPPED_ANSWERS = '$JS.ACK.*.*.*.*.0.*.*';
+export const MAPPED_ACK_SUBJECT = '$JS.ACK.*.*.*.*.0.*.*';
 const ACK_MAPPING = `"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.${[1, 2, 3, 4, 0, 5, 7].map((position) => position && `{{wildcard(${position})}}`).join('.')}"`;
 
 /** The subjects that a service may publish to. Pass `*` to match all services. */
-export function subjectsOfService(service: string) {
+export function getServiceSubjects(service: string) {
   const consumer = service === '*' ? '*.*' : `${INBOX_PREFIX}${service}.${service}`;
   return {
     publish: `colonnade.publish.v1.${service}`,
@@ -35,8 +35,8 @@ export function subjectsOfService(service: string) {
  * @throws ColonnadeError `misconfigured`
  */
 export function renderExchangeAccounts(key: string): string {
-  const { publish, next, info, mappedInfo, ack } = subjectsOfService('*');
-  const nkey = (account: OwnAccount) => userOf(key, account).getPublicKey();
+  const { publish, next, info, mappedInfo, ack } = getServiceSubjects('*');
+  const nkey = (account: InternalAccount) => deriveUserKey(key, account).getPublicKey();
   return `max_payload: ${EXCHANGE_PAYLOAD_BYTES}
 max_control_line: 16384
 accounts {
@@ -44,13 +44,13 @@ accounts {
     jetstream: enabled
     users: [{ nkey: ${nkey('EXCHANGE')} }]
     exports: [
-      { service: "${publish}", accounts: [${OUTSIDE}] }
-      { service: "${next}", accounts: [${OUTSIDE}], response_type: stream }
-      { service: "${info}", accounts: [${OUTSIDE}] }
-      { service: "${ack}", accounts: [${OUTSIDE}] }
+      { service: "${publish}", accounts: [${OUTSIDE_ACCOUNT}] }
+      { service: "${next}", accounts: [${OUTSIDE_ACCOUNT}], response_type: stream }
+      { service: "${info}", accounts: [${OUTSIDE_ACCOUNT}] }
+      { service: "${ack}", accounts: [${OUTSIDE_ACCOUNT}] }
     ]
   }
-  ${OUTSIDE} {
+  ${OUTSIDE_ACCOUNT} {
     mappings {
       # Without this detour the server answers too, and says that the account has no JetStream.
       "${info}": "${mappedInfo.replace('*.*', '{{wildcard(1)}}.{{wildcard(2)}}')}"
@@ -81,10 +81,10 @@ system_account: SYS
 authorization {
   timeout: 5
   auth_callout {
-    issuer: ${issuerOf(key).publicKey}
+    issuer: ${createJwtIssuer(key).publicKey}
     account: AUTH
     auth_users: [${nkey('AUTH')}]
-    allowed_accounts: [${OUTSIDE}]
+    allowed_accounts: [${OUTSIDE_ACCOUNT}]
   }
 }
 `;

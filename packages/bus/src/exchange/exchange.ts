@@ -1,13 +1,13 @@
-import { within } from '@colonnade/service-kit/scheduling';
+import { withTimeout } from '@colonnade/service-kit/scheduling';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import { confirmSubscriptions } from '../confirm-subscriptions.ts';
 import { type BusOptions, openConnection, watchConnection } from '../connect.ts';
-import { findUnreachable } from '../copies.ts';
+import { findUnreachableReplicas } from '../copies.ts';
 import { checkServer } from '../requirements/check.ts';
-import { type Standing, subscribeWhileFit } from '../subscribe-while-fit.ts';
+import { type FitnessStatus, subscribeWhileHealthy } from '../subscribe-while-fit.ts';
 import {
-  type Admit,
+  type AuthenticateClient,
   disconnectClients,
   type ExchangeClient,
   type Publication,
@@ -16,28 +16,28 @@ import {
 } from './clients.ts';
 import { EXCHANGE_PAYLOAD_BYTES, INBOX_PREFIX } from './config.ts';
 import {
+  buildInboxContext,
+  createInboxReader,
+  createInboxWriter,
   deleteInbox,
+  getInboxEventSubject,
   type InboxSettings,
-  inboxEventSubject,
-  inboxReader,
-  inboxWriter,
   isOwnInbox,
-  placeOfInbox,
   prepareInbox,
 } from './inbox.ts';
-import { inboxLetters } from './inbox-letters.ts';
+import { createInboxDeadLetters } from './inbox-letters.ts';
 import { watchInboxes } from './inbox-news.ts';
-import { type OwnAccount, userOf } from './keys.ts';
-import { passOnDelayedNaks } from './naks.ts';
+import { deriveUserKey, type InternalAccount } from './keys.ts';
+import { forwardDelayedNaks } from './naks.ts';
 import { watchPeers } from './peers.ts';
 
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
   InboxSettings & {
     key: string;
-    admit: Admit;
+    admit: AuthenticateClient;
     /** Undefined leaves all publications to the other instances. */
     take: ((publication: Publication) => void) | undefined;
-    fitness: Standing | undefined;
+    fitness: FitnessStatus | undefined;
   };
 
 /** The second nats-server, to which outside services connect. Its methods throw the errors of the NATS client. */
@@ -54,8 +54,8 @@ const NEW_INBOX_MS = 10_000;
  */
 export async function connectExchange(options: ExchangeOptions) {
   await using stack = new AsyncDisposableStack();
-  const open = async (account: OwnAccount) => {
-    const nkeySeed = Buffer.from(userOf(options.key, account).getSeed()).toString();
+  const open = async (account: InternalAccount) => {
+    const nkeySeed = Buffer.from(deriveUserKey(options.key, account).getSeed()).toString();
     const loginOptions = { user: 'pillar-api', name: 'pillar-api', nkeySeed, limitMs: TIMEOUT_MS } as const;
     const accountConnection = await openConnection({
       ...options,
@@ -72,10 +72,10 @@ export async function connectExchange(options: ExchangeOptions) {
   const auth = await open('AUTH');
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout: TIMEOUT_MS });
   const subscribeOn = (target: NatsConnection, subscribe: () => Subscription) =>
-    subscribeWhileFit(subscribe, options.fitness, () => !target.isClosed());
+    subscribeWhileHealthy(subscribe, options.fitness, () => !target.isClosed());
   const { take } = options;
   const publications = take && subscribeOn(connection, () => servePublications(connection, take));
-  passOnDelayedNaks(connection);
+  forwardDelayedNaks(connection);
   subscribeOn(auth, () => serveLogins(auth, options.key, options.admit));
   const watchInbox = watchInboxes(connection);
   const { heartbeat, joinDeliverers } = watchPeers({ connection, auth, system }, options.logger);
@@ -90,7 +90,7 @@ export async function connectExchange(options: ExchangeOptions) {
     joinDeliverers,
     /** Leaves new events to the other instances, after taking those that the server has already sent. Never rejects. */
     stopTaking: (): Promise<void> =>
-      within(Promise.resolve(publications?.drain()), DRAIN_MS, () => new Error('no answer')).catch(
+      withTimeout(Promise.resolve(publications?.drain()), DRAIN_MS, () => new Error('no answer')).catch(
         (err: unknown) => {
           // Events that never arrive cannot be counted.
           const message =
@@ -101,11 +101,11 @@ export async function connectExchange(options: ExchangeOptions) {
     /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {
-      const context = placeOfInbox(connection, manager, service);
+      const context = buildInboxContext(connection, manager, service);
       return {
-        ...inboxWriter(context),
-        ...inboxReader(context),
-        ...inboxLetters(context, options),
+        ...createInboxWriter(context),
+        ...createInboxReader(context),
+        ...createInboxDeadLetters(context, options),
         watch: watchInbox.bind(undefined, service),
         prepare: (subscription: string) => prepareInbox(context, subscription, options),
         delete: () => deleteInbox(context),
@@ -113,7 +113,7 @@ export async function connectExchange(options: ExchangeOptions) {
     },
     /** The services that have an inbox. */
     async listInboxes(): Promise<string[]> {
-      const streams = await Array.fromAsync(manager.streams.names(inboxEventSubject('*')));
+      const streams = await Array.fromAsync(manager.streams.names(getInboxEventSubject('*')));
       return streams
         .filter((name) => name.startsWith(INBOX_PREFIX))
         .map((name) => name.slice(INBOX_PREFIX.length));
@@ -122,7 +122,7 @@ export async function connectExchange(options: ExchangeOptions) {
     async listCopies(): Promise<{ behind: string[] }[]> {
       const inboxes = (await Array.fromAsync(manager.streams.list())).filter(isOwnInbox);
       const isSettled = ({ created }: { created: string }) => Date.now() - Date.parse(created) > NEW_INBOX_MS;
-      return inboxes.filter(isSettled).map((inbox) => ({ behind: findUnreachable(inbox) }));
+      return inboxes.filter(isSettled).map((inbox) => ({ behind: findUnreachableReplicas(inbox) }));
     },
     disconnect: (isRevoked: (client: ExchangeClient) => Promise<boolean>) =>
       disconnectClients(system, isRevoked),

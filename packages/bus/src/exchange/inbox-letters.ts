@@ -1,15 +1,15 @@
 import { headers, type MsgHdrs } from '@nats-io/transport-node';
 import { readStream, type StoredMessage } from '../read-stream.ts';
-import type { InboxEvent, InboxPlace, InboxSettings } from './inbox.ts';
-import { eventHeaders } from './publish-all.ts';
+import type { InboxContext, InboxEvent, InboxSettings } from './inbox.ts';
+import { buildEventHeaders } from './publish-all.ts';
 
 const PAGE_SIZE = 100;
 const REASON_HEADER = 'Colonnade-Reason';
 const ATTEMPTS_HEADER = 'Colonnade-Attempts';
 
 /** The dead letters of an inbox. Each step stores before it deletes, so a crash can repeat an event but not lose it. */
-export function inboxLetters(
-  { connection, manager, client, stream, service, subjects }: InboxPlace,
+export function createInboxDeadLetters(
+  { connection, manager, client, stream, service, subjects }: InboxContext,
   { attemptsS }: InboxSettings,
 ) {
   const read = (subject: string, afterSeq = 0, limit = PAGE_SIZE) =>
@@ -42,7 +42,7 @@ export function inboxLetters(
       await move({ seq, payload }, subjects.dead, buildDeadLetterHeaders(reason, attempt));
       return true;
     },
-    replay: (letter: StoredMessage) => move(letter, subjects.event, eventHeaders(letter.payload)),
+    replay: (letter: StoredMessage) => move(letter, subjects.event, buildEventHeaders(letter.payload)),
     discard: (letter: StoredMessage) => remove(letter.seq),
     /**
      * Turns events that have run out of attempts into dead letters.

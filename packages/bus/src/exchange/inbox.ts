@@ -1,14 +1,14 @@
 import { addAbortListener } from 'node:events';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { within } from '@colonnade/service-kit/scheduling';
+import { withTimeout } from '@colonnade/service-kit/scheduling';
 import { AckPolicy, type JetStreamManager, RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
 import { headers, type NatsConnection, nanos, type Subscription } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from '../not-found.ts';
-import { describeForeign } from '../ownership.ts';
+import { describeForeignStream } from '../ownership.ts';
 import { supportsBatches } from '../publish-batch.ts';
 import { readStream } from '../read-stream.ts';
-import { INBOX_PREFIX, subjectsOfService } from './config.ts';
-import { type Identified, publishAll } from './publish-all.ts';
+import { getServiceSubjects, INBOX_PREFIX } from './config.ts';
+import { type OutgoingEvent, publishEvents } from './publish-all.ts';
 
 export type InboxSettings = {
   replicas: number;
@@ -19,20 +19,20 @@ export type InboxSettings = {
 export type InboxEvent = { receipt: string; attempt: number; payload: Uint8Array };
 
 /** The connection, stream name and subjects of one service's inbox. */
-export type InboxPlace = ReturnType<typeof placeOfInbox>;
+export type InboxContext = ReturnType<typeof buildInboxContext>;
 
 const REPLY_TIMEOUT_MS = 3000;
 const DRAIN_MS = 1000;
 /** The server's error code when another process has just created the stream. */
 const NAME_IN_USE = 10058;
 
-export const inboxEventSubject = (service: string): string => `colonnade.inbox.v1.${service}.event`;
+export const getInboxEventSubject = (service: string): string => `colonnade.inbox.v1.${service}.event`;
 
 /** An inbox is a single stream that holds the events, the dead letters, the fill position and the webhook's state. */
-export function placeOfInbox(connection: NatsConnection, manager: JetStreamManager, service: string) {
+export function buildInboxContext(connection: NatsConnection, manager: JetStreamManager, service: string) {
   const stream = `${INBOX_PREFIX}${service}`;
   const subjects = {
-    event: inboxEventSubject(service),
+    event: getInboxEventSubject(service),
     dead: `colonnade.inbox.v1.${service}.dead`,
     position: `colonnade.inbox.v1.${service}.position`,
     webhook: `colonnade.inbox.v1.${service}.webhook`,
@@ -45,7 +45,7 @@ export function placeOfInbox(connection: NatsConnection, manager: JetStreamManag
 /** Whether Colonnade created a stream on the exchange. The inboxes of every release have had this subject. */
 export function isOwnInbox({ config: { name, subjects = [] } }: StreamInfo): boolean {
   return (
-    name.startsWith(INBOX_PREFIX) && subjects.includes(inboxEventSubject(name.slice(INBOX_PREFIX.length)))
+    name.startsWith(INBOX_PREFIX) && subjects.includes(getInboxEventSubject(name.slice(INBOX_PREFIX.length)))
   );
 }
 
@@ -53,16 +53,16 @@ export function isOwnInbox({ config: { name, subjects = [] } }: StreamInfo): boo
 async function findInbox(manager: JetStreamManager, stream: string): Promise<StreamInfo | undefined> {
   const info = await manager.streams.info(stream).catch(undefinedIfNotFound);
   if (info === undefined || isOwnInbox(info)) return info;
-  throw new ColonnadeError('conflict', `on the exchange, ${describeForeign(info.config)}`);
+  throw new ColonnadeError('conflict', `on the exchange, ${describeForeignStream(info.config)}`);
 }
 
-export async function deleteInbox({ manager, stream }: InboxPlace): Promise<void> {
+export async function deleteInbox({ manager, stream }: InboxContext): Promise<void> {
   if (await findInbox(manager, stream)) await manager.streams.delete(stream);
 }
 
 /** Creates an inbox or updates its settings. An inbox left by an earlier subscription is deleted first. */
 export async function prepareInbox(
-  { connection, manager, service, stream, subjects }: InboxPlace,
+  { connection, manager, service, stream, subjects }: InboxContext,
   subscription: string,
   { replicas, attemptsS }: InboxSettings,
 ): Promise<void> {
@@ -108,7 +108,7 @@ export async function prepareInbox(
 }
 
 /** The operations that pillar-api uses to fill an inbox. */
-export function inboxWriter({ connection, manager, client, stream, service, subjects }: InboxPlace) {
+export function createInboxWriter({ connection, manager, client, stream, service, subjects }: InboxContext) {
   const findLastMessage = (subject: string) => manager.streams.getMessage(stream, { last_by_subj: subject });
   const readState = async (subject: string) => (await findLastMessage(subject))?.string();
   const writeState = async (subject: string, text: string, replacedSeq?: number) => {
@@ -141,7 +141,7 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
     },
     countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
     /** Stores events in order. An ID that repeats within two minutes is stored only once. */
-    put: (events: readonly Identified[]) => publishAll({ connection, client }, subjects.event, events),
+    put: (events: readonly OutgoingEvent[]) => publishEvents({ connection, client }, subjects.event, events),
     readPosition: () => readState(subjects.position),
     /** Reads the position in order to move it. The server refuses `write` once anyone else has written one. */
     async openPosition() {
@@ -163,12 +163,14 @@ const parseReceiptSeq = (receipt: string): number => Number(receipt.split('.')[1
 
 /** Draining needs an answer from the server. Without one, the subscription is simply closed. */
 function drainBriefly(replies: Subscription): Promise<void> {
-  return within(replies.drain(), DRAIN_MS, () => new Error('no answer')).catch(() => replies.unsubscribe());
+  return withTimeout(replies.drain(), DRAIN_MS, () => new Error('no answer')).catch(() =>
+    replies.unsubscribe(),
+  );
 }
 
 /** The operations for subscribers that receive events over HTTP. */
-export function inboxReader({ connection, manager, stream, service, subjects }: InboxPlace) {
-  const { next, ack } = subjectsOfService(service);
+export function createInboxReader({ connection, manager, stream, service, subjects }: InboxContext) {
+  const { next, ack } = getServiceSubjects(service);
   /** The inbox is known to have delivered its events up to this one. */
   let deliveredSeq = 0;
   const requeue = (events: readonly InboxEvent[]): void => {

@@ -2,10 +2,10 @@ import { createHmac, randomUUID, sign } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
 import { fromSeed, Prefix } from '@nats-io/nkeys';
 import { Codec } from '@nats-io/nkeys/lib/codec.js';
-import { openSeed } from '../nkey.ts';
+import { deriveKeysFromSeed } from '../nkey.ts';
 
 /** The accounts in which pillar-api has a user: for inboxes, for logins, and for disconnecting clients. */
-export type OwnAccount = 'EXCHANGE' | 'AUTH' | 'SYS';
+export type InternalAccount = 'EXCHANGE' | 'AUTH' | 'SYS';
 
 const MIN_KEY_CHARACTERS = 32;
 
@@ -22,14 +22,14 @@ export function deriveExchangeSecret(key: string, purpose: string): Buffer {
 }
 
 /** The nkey of pillar-api's user in an account. */
-export function userOf(key: string, account: OwnAccount) {
+export function deriveUserKey(key: string, account: InternalAccount) {
   return fromSeed(Codec.encodeSeed(Prefix.User, deriveExchangeSecret(key, account)));
 }
 
 /** Signs the JWTs that admit a client. */
-export function issuerOf(key: string) {
+export function createJwtIssuer(key: string) {
   const seed = Codec.encodeSeed(Prefix.Account, deriveExchangeSecret(key, 'issuer'));
-  const { privateKey, publicKey } = openSeed(Buffer.from(seed).toString());
+  const { privateKey, publicKey } = deriveKeysFromSeed(Buffer.from(seed).toString());
   return {
     publicKey,
     signJwt(claims: object): string {

@@ -1,12 +1,12 @@
 import type { NatsConnection } from '@nats-io/transport-node';
-import { MAPPED_ANSWERS } from './config.ts';
+import { MAPPED_ACK_SUBJECT } from './config.ts';
 
 /**
- * Resends each delayed `nak` with its delivery number restored, because `MAPPED_ANSWERS` makes the server ignore every
+ * Resends each delayed `nak` with its delivery number restored, because `MAPPED_ACK_SUBJECT` makes the server ignore every
  * `nak`. If no pillar-api is running, the event waits for its normal retry delay instead.
  */
-export function passOnDelayedNaks(connection: NatsConnection): void {
-  connection.subscribe(MAPPED_ANSWERS, {
+export function forwardDelayedNaks(connection: NatsConnection): void {
+  connection.subscribe(MAPPED_ACK_SUBJECT, {
     queue: 'pillar-api',
     callback(error, message) {
       if (error !== null || connection.isClosed() || !/^-NAK\s.*[1-9]/u.test(message.string())) return;

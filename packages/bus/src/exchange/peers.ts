@@ -3,8 +3,8 @@
 // other.
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from '../logger.ts';
-import { PINGS } from '../pings.ts';
-import { kick } from './clients.ts';
+import { PING_SETTINGS } from '../pings.ts';
+import { kickConnection } from './clients.ts';
 
 /**
  * This subject exists only in pillar-api's own account. Earlier releases send no heartbeats, so their instances are
@@ -13,7 +13,7 @@ import { kick } from './clients.ts';
 const SUBJECT = 'colonnade.heartbeat.v1';
 export const HEARTBEAT_MS = 1000;
 /** The number of heartbeats that a peer may miss, which matches the ping timeout on the bus. */
-const MAX_MISSED = (PINGS.everyMs * PINGS.unanswered) / HEARTBEAT_MS;
+const MAX_MISSED = (PING_SETTINGS.everyMs * PING_SETTINGS.unanswered) / HEARTBEAT_MS;
 
 /** Lists one instance's connections. A server never reuses a client id, and gets a new id when it restarts. */
 type Heartbeat = { from: string; connections: { server: string; cid: number }[]; delivers?: boolean };
@@ -59,7 +59,7 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
       if (peer.missed <= MAX_MISSED + 1) continue;
       peers.delete(key);
       // This fails if the connection or its server is already gone. The server's pings remain as a fallback.
-      kick(system, peer.server, peer.cid).then(
+      kickConnection(system, peer.server, peer.cid).then(
         (wasOpen) =>
           wasOpen && logger.warn({ cid: peer.cid }, 'disconnected a silent pillar-api from the exchange'),
         () => {},

@@ -1,18 +1,18 @@
-import { traceOfEvent } from '@colonnade/contracts';
+import { readTraceFromEvent } from '@colonnade/contracts';
 import type { JetStreamClient } from '@nats-io/jetstream';
 import { headers, type MsgHdrs, type NatsConnection } from '@nats-io/transport-node';
 import { publishBatch } from '../publish-batch.ts';
 
-export type Identified = { id: string; payload: string | Uint8Array };
+export type OutgoingEvent = { id: string; payload: string | Uint8Array };
 
 const REPLY_TIMEOUT_MS = 5000;
 
-function buildHeaderFields(payload: Identified['payload']): Record<string, string> {
+function buildHeaderFields(payload: OutgoingEvent['payload']): Record<string, string> {
   // In the NATS binding of CloudEvents, a message without this content type is treated as binary mode.
-  return { 'Content-Type': 'application/cloudevents+json', ...traceOfEvent(payload) };
+  return { 'Content-Type': 'application/cloudevents+json', ...readTraceFromEvent(payload) };
 }
 
-export function eventHeaders(payload: Identified['payload']): MsgHdrs {
+export function buildEventHeaders(payload: OutgoingEvent['payload']): MsgHdrs {
   const messageHeaders = headers();
   for (const [name, value] of Object.entries(buildHeaderFields(payload))) messageHeaders.set(name, value);
   return messageHeaders;
@@ -22,12 +22,12 @@ export function eventHeaders(payload: Identified['payload']): MsgHdrs {
  * Stores CloudEvents in order, deduplicated by ID. Large sets go as one batch, which needs only one sync.
  * @throws the NATS client's error
  */
-export async function publishAll(
+export async function publishEvents(
   { connection, client }: { connection: NatsConnection; client: JetStreamClient },
   subject: string,
-  messages: readonly Identified[],
+  messages: readonly OutgoingEvent[],
 ): Promise<void> {
-  const toBatched = ({ id, payload }: Identified) => ({
+  const toBatched = ({ id, payload }: OutgoingEvent) => ({
     subject,
     msgId: id,
     payload,
@@ -36,7 +36,7 @@ export async function publishAll(
   if (await publishBatch(connection, messages.map(toBatched), REPLY_TIMEOUT_MS)) return;
   await Promise.all(
     messages.map(({ id, payload }) =>
-      client.publish(subject, payload, { msgID: id, headers: eventHeaders(payload) }),
+      client.publish(subject, payload, { msgID: id, headers: buildEventHeaders(payload) }),
     ),
   );
 }

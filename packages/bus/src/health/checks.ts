@@ -1,47 +1,47 @@
 // The checks that need only NATS. `status` runs them too, when pillar-api gives no report.
-import type { Evidence } from '@colonnade/contracts';
-import type { Survey } from '../inspect.ts';
-import { type Backlog, judgeFlows } from './judge-flows.ts';
-import { judgeLostFiles } from './judge-lost-files.ts';
-import { judgeMembers } from './judge-members.ts';
-import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
-import { judgeLeaders, judgeServices } from './judge-services.ts';
-import { judgeCopies, judgeProvisioned, judgeStoring } from './judge-streams.ts';
-import type { Check } from './run-checks.ts';
+import type { EvidenceSource } from '@colonnade/contracts';
+import type { BusSurvey } from '../inspect.ts';
+import { checkFlows, type ReaderBacklog } from './judge-flows.ts';
+import { checkLostFiles } from './judge-lost-files.ts';
+import { checkMembers } from './judge-members.ts';
+import { checkClocks, checkMinimumInstances, checkMissingVitals, checkReadiness } from './judge-processes.ts';
+import { checkLeaders, checkServices } from './judge-services.ts';
+import { checkProvisioned, checkReplicas, checkStalledStreams } from './judge-streams.ts';
+import type { RunnableHealthCheck } from './run-checks.ts';
 
-export { type Check, runChecks } from './run-checks.ts';
-export type { Survey };
+export { type RunnableHealthCheck, runHealthChecks } from './run-checks.ts';
+export type { BusSurvey };
 
-type BusEvidence = Survey & {
-  missing: readonly Evidence[];
+type BusEvidence = BusSurvey & {
+  missing: readonly EvidenceSource[];
   pinged: readonly string[];
   silent: readonly string[];
-  backlogs: readonly Backlog[];
+  backlogs: readonly ReaderBacklog[];
   lostHosts?: readonly string[];
 };
 
-export const PROCESS_CHECKS: readonly Check<BusEvidence>[] = [
+export const PROCESS_CHECKS: readonly RunnableHealthCheck<BusEvidence>[] = [
   // This comes first, because the advice for other problems may be to restart.
-  { name: 'restart', run: ({ vitals }) => judgeLostFiles(vitals) },
+  { name: 'restart', run: ({ vitals }) => checkLostFiles(vitals) },
   {
     name: 'service',
     run: (evidence) =>
-      judgeServices(evidence.silent, evidence.vitals, evidence.notes.placement, evidence.pinged),
+      checkServices(evidence.silent, evidence.vitals, evidence.notes.placement, evidence.pinged),
   },
-  { name: 'leaders', part: 'hook-runner', run: ({ vitals }) => judgeLeaders(vitals) },
-  { name: 'instances', run: (evidence) => judgeMinimums(evidence, evidence.notes.minimums) },
-  { name: 'unknown', run: judgeUnreported },
-  { name: 'ready', run: ({ vitals }) => judgeReadiness(vitals) },
-  { name: 'clock', run: ({ vitals, vitalsWindowMs }) => judgeClocks(vitals, vitalsWindowMs) },
+  { name: 'leaders', part: 'hook-runner', run: ({ vitals }) => checkLeaders(vitals) },
+  { name: 'instances', run: (evidence) => checkMinimumInstances(evidence, evidence.notes.minimums) },
+  { name: 'unknown', run: checkMissingVitals },
+  { name: 'ready', run: ({ vitals }) => checkReadiness(vitals) },
+  { name: 'clock', run: ({ vitals, vitalsWindowMs }) => checkClocks(vitals, vitalsWindowMs) },
   {
     name: 'member',
     part: 'store',
-    run: (evidence) => judgeMembers(listServiceVitals(evidence, 'pillar-api')),
+    run: (evidence) => checkMembers(listServiceVitals(evidence, 'pillar-api')),
   },
   {
     name: 'member',
     part: 'redis',
-    run: (evidence) => judgeMembers(listServiceVitals(evidence, 'pillar-merger')),
+    run: (evidence) => checkMembers(listServiceVitals(evidence, 'pillar-merger')),
   },
 ];
 
@@ -50,16 +50,20 @@ export const STREAM_CHECKS = {
     name: 'provisioned',
     part: 'nats',
     needs: ['streams'],
-    run: ({ streams, consumers }) => judgeProvisioned(streams, consumers),
+    run: ({ streams, consumers }) => checkProvisioned(streams, consumers),
   },
-  storing: { name: 'storing', part: 'nats', run: ({ streams, vitals }) => judgeStoring(streams, vitals) },
-  flows: { name: 'failing', run: ({ vitals, backlogs }) => judgeFlows(vitals, backlogs) },
+  storing: {
+    name: 'storing',
+    part: 'nats',
+    run: ({ streams, vitals }) => checkStalledStreams(streams, vitals),
+  },
+  flows: { name: 'failing', run: ({ vitals, backlogs }) => checkFlows(vitals, backlogs) },
   copies: {
     name: 'copies',
     part: 'nats',
-    run: (evidence) => judgeCopies('NATS server', evidence.streams, evidence.lostHosts),
+    run: (evidence) => checkReplicas('NATS server', evidence.streams, evidence.lostHosts),
   },
-} satisfies Record<string, Check<BusEvidence>>;
+} satisfies Record<string, RunnableHealthCheck<BusEvidence>>;
 
 const listServiceVitals = ({ vitals }: BusEvidence, service: string) =>
   vitals.filter((report) => report.service === service);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeOwnCertificates } from './judge-ends.ts';
+import { checkOwnCertificates } from './judge-ends.ts';
 
 test('the CA of deploy gets a warning half a year ahead, and becomes a problem two weeks ahead', () => {
   const checkCa = (name: string, days: number) =>
-    judgeOwnCertificates([
+    checkOwnCertificates([
       { certificates: [{ name, is_ca: true, ends_at_ms: Date.now() + days * 86_400_000 }] },
     ])[0];
   assert.equal(checkCa('Colonnade ca', 181)?.warning, undefined);

@@ -1,10 +1,10 @@
 import {
+  computeExpiryThreshold,
   type ExpiryStages,
-  type Finding,
+  formatQuantity,
   HEALTH_CHECKS,
-  nearsEndAt,
-  plural,
-  quantity,
+  type HealthFinding,
+  pluralize,
   REPLACE_CA_PAGE,
   type Vitals,
 } from '@colonnade/contracts';
@@ -25,7 +25,7 @@ const REPLACE_CA_ADVICE = 'It is a CA. Replace it, and every certificate that it
 const DEPLOY_CA_NAME = /^(?:Colonnade ca(?: \d+)?|(?:exchange-)?routes-ca)$/u;
 
 /** Reports a certificate or token that is close to its end. It is urgent once it has expired, or from `urgentAtMs`. */
-export function judgeEnd(
+export function checkExpiry(
   check: keyof typeof EXPIRY_ADVICE,
   about: string,
   endsAtMs: number,
@@ -34,10 +34,11 @@ export function judgeEnd(
     warnAtMs = endsAtMs - HEALTH_CHECKS[check].limits.leftMs,
     urgentAtMs = endsAtMs,
   }: Partial<ExpiryStages> & { detail?: string } = {},
-): Finding {
+): HealthFinding {
   if (Date.now() < warnAtMs) return { check, about, endsAtMs };
   const days = Math.ceil((endsAtMs - Date.now()) / DAY_MS);
-  const expiryPhrase = days <= 0 ? 'has expired' : `expires within ${plural(days, 'a day', `${days} days`)}`;
+  const expiryPhrase =
+    days <= 0 ? 'has expired' : `expires within ${pluralize(days, 'a day', `${days} days`)}`;
   const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${expiryPhrase}`;
   return {
     check,
@@ -48,24 +49,27 @@ export function judgeEnd(
 }
 
 /** Checks one of the installation's own certificates. Without a lifetime, it counts as long-lived. */
-export function judgeOwnEnd(
+export function checkOwnCertificateExpiry(
   about: string,
   endsAtMs: number,
   {
     detail = EXPIRY_ADVICE.own_certificate,
     lifetimeMs,
   }: { detail?: string; lifetimeMs?: number | undefined },
-): Finding {
+): HealthFinding {
   const { limits } = HEALTH_CHECKS.own_certificate;
-  return judgeEnd('own_certificate', about, endsAtMs, {
+  return checkExpiry('own_certificate', about, endsAtMs, {
     detail,
-    warnAtMs: nearsEndAt(endsAtMs, lifetimeMs, limits),
-    urgentAtMs: nearsEndAt(endsAtMs, lifetimeMs, { leftMs: limits.urgentMs, leftShare: limits.urgentShare }),
+    warnAtMs: computeExpiryThreshold(endsAtMs, lifetimeMs, limits),
+    urgentAtMs: computeExpiryThreshold(endsAtMs, lifetimeMs, {
+      leftMs: limits.urgentMs,
+      leftShare: limits.urgentShare,
+    }),
   });
 }
 
 /** Checks the installation's own certificates. If several share a name, the first to expire is used. */
-export function judgeOwnCertificates(reports: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
+export function checkOwnCertificates(reports: readonly Pick<Vitals, 'certificates'>[]): HealthFinding[] {
   const certificates = reports
     .flatMap((report) => report.certificates)
     .sort((a, b) => b.ends_at_ms - a.ends_at_ms);
@@ -74,7 +78,7 @@ export function judgeOwnCertificates(reports: readonly Pick<Vitals, 'certificate
     ({ name, is_ca, ends_at_ms, lifetime_ms }) =>
       is_ca && DEPLOY_CA_NAME.test(name)
         ? checkDeployCaExpiry(name, ends_at_ms)
-        : judgeOwnEnd(`of ${name}`, ends_at_ms, {
+        : checkOwnCertificateExpiry(`of ${name}`, ends_at_ms, {
             ...(is_ca && { detail: REPLACE_CA_ADVICE }),
             lifetimeMs: lifetime_ms,
           }),
@@ -82,9 +86,9 @@ export function judgeOwnCertificates(reports: readonly Pick<Vitals, 'certificate
 }
 
 /** Replacing this CA involves every master, so a warning comes long before the problem. */
-function checkDeployCaExpiry(name: string, endsAtMs: number): Finding {
+function checkDeployCaExpiry(name: string, endsAtMs: number): HealthFinding {
   const detail = `${REPLACE_CA_ADVICE} See ${REPLACE_CA_PAGE}.`;
-  const finding = judgeOwnEnd(`of ${name}`, endsAtMs, { detail });
+  const finding = checkOwnCertificateExpiry(`of ${name}`, endsAtMs, { detail });
   if (finding.problem || endsAtMs - Date.now() > HEALTH_CHECKS.own_certificate.limits.noticeMs)
     return finding;
   const day = new Date(endsAtMs).toISOString().slice(0, 10);
@@ -92,10 +96,10 @@ function checkDeployCaExpiry(name: string, endsAtMs: number): Finding {
 }
 
 /** Reports a backup that is too old, unless the installation does not expect backups. */
-export function judgeBackup(lastBackup: LastBackup | undefined): Finding[] {
+export function checkBackupAge(lastBackup: LastBackup | undefined): HealthFinding[] {
   if (lastBackup === undefined) return [];
   const endsAtMs = lastBackup.sinceMs + HEALTH_CHECKS.backup.limits.ageMs;
-  const age = quantity(Math.floor((Date.now() - lastBackup.sinceMs) / DAY_MS), 'day');
+  const age = formatQuantity(Math.floor((Date.now() - lastBackup.sinceMs) / DAY_MS), 'day');
   const title = lastBackup.exists ? `The last backup is ${age} old` : `There is no backup after ${age}`;
   const problem = { urgency: 'soon', title, detail: 'Run "colonnade backup create".' } as const;
   const isOld = endsAtMs <= Date.now();

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Finding, FlowState } from '@colonnade/contracts';
-import { dateBacklogs, judgeFlows, judgeStates } from './judge-flows.ts';
+import type { FlowState, HealthFinding } from '@colonnade/contracts';
+import { checkFlowStates, checkFlows, computeBacklogAges } from './judge-flows.ts';
 
 const MINUTE_MS = 60_000;
-const formatFindings = (findings: readonly Finding[]) =>
+const formatFindings = (findings: readonly HealthFinding[]) =>
   findings.map(({ check, about, problem }) => `${check} (${about}) ${problem?.urgency}: ${problem?.title}`);
 const buildVitals = (service: string, host: string, ...flows: FlowState[]) => ({ service, host, flows });
 const failures = { count: 3, span_ms: 20_000, error: 'it is down' };
@@ -19,13 +19,13 @@ test('ordinary life is not a problem, and neither is a service that sends no flo
     { name: 'generations', about: '', waiting_ms: 20 * MINUTE_MS },
     { name: 'audit', about: '', waiting_ms: 5 * MINUTE_MS },
   ];
-  assert.deepEqual(judgeStates(states), []);
-  assert.deepEqual(judgeFlows([{ service: 'pillar-merger', host: 'a' }]), []);
+  assert.deepEqual(checkFlowStates(states), []);
+  assert.deepEqual(checkFlows([{ service: 'pillar-merger', host: 'a' }]), []);
 });
 
 test('a failing flow names its last error and only the hosts on which it fails', () => {
   const merges = { name: 'merges', about: 'salt' };
-  const findings = judgeFlows([
+  const findings = checkFlows([
     buildVitals('pillar-merger', 'b', { ...merges, failures }),
     buildVitals('pillar-merger', 'a', { ...merges, failures }),
     buildVitals('pillar-merger', 'c', { ...merges, failures: { ...failures, count: 1 } }),
@@ -41,7 +41,7 @@ test('a failing flow names its last error and only the hosts on which it fails',
 
 test("a service's failing jobs are one problem", () => {
   const jobs = ['relayOutbox', 'makeRoom'].map((about) => ({ name: 'job', about, failures }));
-  const findings = judgeFlows([buildVitals('pillar-api', 'a', ...jobs)]);
+  const findings = checkFlows([buildVitals('pillar-api', 'a', ...jobs)]);
   assert.deepEqual(formatFindings(findings), ['failing (job pillar-api) soon: Background jobs keep failing']);
   assert.match(String(findings[0]?.problem?.detail), /on a for makeRoom, relayOutbox\./u);
 });
@@ -52,7 +52,7 @@ test('drops add up across processes, and are urgent only for audit records', () 
     about,
     drops: { count, cause: 'why' },
   });
-  const findings = judgeFlows([
+  const findings = checkFlows([
     buildVitals(
       'pillar-api',
       'a',
@@ -78,7 +78,7 @@ test('a queue is judged by its oldest item', () => {
     { name: 'inbox', about: 'gone', waiting_ms: 73 * 60 * MINUTE_MS },
     { name: 'audit_queue', about: '', service: 'tls-rotator', waiting_ms: 6 * MINUTE_MS },
   ];
-  assert.deepEqual(formatFindings(judgeStates(states)), [
+  assert.deepEqual(formatFindings(checkFlowStates(states)), [
     'waiting (inbox gone) soon: Events for the subscriber gone have waited for 73 hours',
     'waiting (audit_queue tls-rotator) now: Queued audit records have waited for 6 minutes',
   ]);
@@ -88,7 +88,7 @@ test('an old audit record is blamed on the reader that lacks it, with the last e
   const seenAtMs = 100 * MINUTE_MS;
   const bounds = { firstSeq: 11, firstAtMs: seenAtMs - 7 * MINUTE_MS, lastSeq: 20, lastAtMs: seenAtMs - 5 };
   const reader = { stream: 'AUDIT', pending: 0, unacknowledged: 1, readers: 0, redelivered: 0 };
-  const backlogs = dateBacklogs(
+  const backlogs = computeBacklogAges(
     [{ name: 'AUDIT', messages: 10, ...bounds, seenAtMs }],
     [
       { ...reader, name: 'file', handledSeq: 19 },
@@ -96,7 +96,7 @@ test('an old audit record is blamed on the reader that lacks it, with the last e
     ],
   );
   const backend = { name: 'audit_backend', about: 'webhook', failures: { ...failures, count: 1 } };
-  const findings = judgeFlows([buildVitals('audit-sink', 'a', backend)], backlogs);
+  const findings = checkFlows([buildVitals('audit-sink', 'a', backend)], backlogs);
   assert.deepEqual(formatFindings(findings), [
     'reader (AUDIT/webhook) soon: Messages for AUDIT/webhook have waited for 7 minutes',
   ]);
@@ -106,7 +106,7 @@ test('an old audit record is blamed on the reader that lacks it, with the last e
 test('a revoked token gets its own advice, but only where it belongs to a master', () => {
   const revoked = { ...failures, error: 'the token was revoked (unauthorized)' };
   const getAdvice = (name: string) =>
-    String(judgeStates([{ name, about: 'salt', failures: revoked }])[0]?.problem?.detail);
+    String(checkFlowStates([{ name, about: 'salt', failures: revoked }])[0]?.problem?.detail);
   assert.match(getAdvice('merges'), /colonnade master token create/u);
   assert.doesNotMatch(getAdvice('inbox'), /colonnade master token create/u);
 });

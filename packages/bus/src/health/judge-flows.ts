@@ -1,33 +1,33 @@
 import {
   AUDIT_STREAM,
-  demote,
-  type Finding,
+  demoteToWarning,
   FLOWS,
   type FlowDefinition,
   type FlowRule,
   type FlowState,
+  formatQuantity,
   HEALTH_CHECKS,
+  type HealthFinding,
   type PartName,
-  quantity,
   type Vitals,
 } from '@colonnade/contracts';
-import type { ConsumerLag, StreamFill } from '../inspect.ts';
-import { blameReader } from './judge-streams.ts';
+import type { ConsumerLag, StreamStatus } from '../inspect.ts';
+import { getReaderPart } from './judge-streams.ts';
 
 /** A flow's state, and the process that reported it. There is none if the state was measured from outside. */
 type ObservedFlow = FlowState & { service?: string; host?: string };
 
 /** Dates a reader's oldest unhandled message. */
-export type Backlog = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };
+export type ReaderBacklog = Pick<ConsumerLag, 'stream' | 'name'> & { ageMs: number };
 
 const DEFINITIONS: Readonly<Record<string, FlowDefinition>> = FLOWS;
 const MAX_LISTED_NAMES = 5;
 
 /** Judges the flows that the processes report, and the backlogs of the streams' readers. */
-export function judgeFlows(
+export function checkFlows(
   vitals: readonly Pick<Vitals, 'service' | 'host' | 'flows'>[],
-  backlogs: readonly Backlog[] = [],
-): Finding[] {
+  backlogs: readonly ReaderBacklog[] = [],
+): HealthFinding[] {
   const reportedFlows = vitals.flatMap(({ service, host, flows = [] }) =>
     flows.map((flow): ObservedFlow => ({ ...flow, service, host })),
   );
@@ -43,11 +43,11 @@ export function judgeFlows(
     const failures = failingFlow?.failures && { ...failingFlow.failures, count: 0 };
     return [{ name: 'reader', about, waiting_ms: ageMs, ...(failures && { failures }) }];
   });
-  return judgeStates([...reportedFlows, ...readerFlows]);
+  return checkFlowStates([...reportedFlows, ...readerFlows]);
 }
 
 /** Applies the three rules. Processes that have the same problem share one finding. */
-export function judgeStates(states: readonly ObservedFlow[]): Finding[] {
+export function checkFlowStates(states: readonly ObservedFlow[]): HealthFinding[] {
   const groups = Map.groupBy(states, (flow) =>
     // A flow whose wording names no subject gets one finding for each service instead.
     getFlowDefinition(flow.name).what.includes('@')
@@ -59,7 +59,7 @@ export function judgeStates(states: readonly ObservedFlow[]): Finding[] {
   );
 }
 
-function checkFailing(about: string, group: readonly ObservedFlow[]): Finding[] {
+function checkFailing(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
   const { failures: minFailures, spanMs } = HEALTH_CHECKS.failing.limits;
   const failing = group.filter(
     ({ failures }) => failures && failures.count >= minFailures && failures.span_ms >= spanMs,
@@ -67,13 +67,14 @@ function checkFailing(about: string, group: readonly ObservedFlow[]): Finding[] 
   return buildFindings('failing', about, failing, ' keep failing', describeLastError(failing));
 }
 
-function checkWaiting(about: string, group: readonly ObservedFlow[]): Finding[] {
+function checkWaiting(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
   const waiting = group.filter(
     ({ name, waiting_ms = 0 }) =>
       waiting_ms > (getFlowDefinition(name).waitMs ?? HEALTH_CHECKS.waiting.limits.ageMs),
   );
   const minutes = Math.floor(Math.max(...waiting.map(({ waiting_ms = 0 }) => waiting_ms)) / 60_000);
-  const age = minutes < 120 ? quantity(minutes, 'minute') : quantity(Math.floor(minutes / 60), 'hour');
+  const age =
+    minutes < 120 ? formatQuantity(minutes, 'minute') : formatQuantity(Math.floor(minutes / 60), 'hour');
   const findings = buildFindings(
     'waiting',
     about,
@@ -83,19 +84,19 @@ function checkWaiting(about: string, group: readonly ObservedFlow[]): Finding[] 
   );
   const [first] = waiting;
   // A slow hook may still succeed. It becomes a problem once it is killed, or its reader falls behind.
-  if (first?.name === 'hook') return findings.map(demote);
+  if (first?.name === 'hook') return findings.map(demoteToWarning);
   // A reader's backlog has its own alert.
   return findings.map((finding) =>
     first?.name === 'reader' ? { ...finding, check: 'reader', about: first.about } : finding,
   );
 }
 
-function checkDropping(about: string, group: readonly ObservedFlow[]): Finding[] {
+function checkDropping(about: string, group: readonly ObservedFlow[]): HealthFinding[] {
   const dropping = group.filter(({ drops }) => drops !== undefined);
   const [first] = dropping;
   if (first === undefined) return [];
   const total = dropping.reduce((sum, { drops }) => sum + (drops?.count ?? 0), 0);
-  const outcome = `: ${quantity(total, getFlowDefinition(first.name).item)} dropped`;
+  const outcome = `: ${formatQuantity(total, getFlowDefinition(first.name).item)} dropped`;
   return buildFindings('dropping', about, dropping, outcome, `Last cause: ${first.drops?.cause}.`);
 }
 
@@ -106,7 +107,7 @@ function buildFindings(
   flows: readonly ObservedFlow[],
   outcome: string,
   reason: string,
-): Finding[] {
+): HealthFinding[] {
   const [first] = flows;
   if (first === undefined) return [];
   const { what, advice, remedies, urgent } = getFlowDefinition(first.name);
@@ -125,8 +126,8 @@ function buildFindings(
 }
 
 function findResponsiblePart({ name, about, service }: ObservedFlow): PartName | undefined {
-  if (name === 'reader') return blameReader(about);
-  if (name === 'audit_backend') return blameReader(`${AUDIT_STREAM}/${about}`);
+  if (name === 'reader') return getReaderPart(about);
+  if (name === 'audit_backend') return getReaderPart(`${AUDIT_STREAM}/${about}`);
   const { part, what } = getFlowDefinition(name);
   return part ?? (what.includes('@') ? undefined : (service as PartName));
 }
@@ -156,7 +157,7 @@ function getFlowDefinition(name: string): FlowDefinition {
 }
 
 type Stream = Pick<
-  StreamFill,
+  StreamStatus,
   'name' | 'messages' | 'firstSeq' | 'firstAtMs' | 'lastSeq' | 'lastAtMs' | 'seenAtMs'
 >;
 
@@ -164,7 +165,10 @@ type Stream = Pick<
  * Dates each reader's backlog from outside, because a stuck reader may say nothing. AUDIT keeps only unhandled records,
  * so its first message dates the slowest reader's backlog. Otherwise the last message gives a lower bound.
  */
-export function dateBacklogs(streams: readonly Stream[], readers: readonly ConsumerLag[]): Backlog[] {
+export function computeBacklogAges(
+  streams: readonly Stream[],
+  readers: readonly ConsumerLag[],
+): ReaderBacklog[] {
   return readers.flatMap(
     ({ stream: streamName, name, pending, unacknowledged, handledSeq, readers: pulls }) => {
       const stream = streams.find((candidate) => candidate.name === streamName);

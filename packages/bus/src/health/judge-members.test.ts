@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeMembers, listMembers } from './judge-members.ts';
+import { checkMembers, listMembers } from './judge-members.ts';
 
 const buildView = (roles: readonly (string | undefined)[], ...down: number[]) => ({
   host: 'a',
@@ -12,7 +12,7 @@ const buildView = (roles: readonly (string | undefined)[], ...down: number[]) =>
   })),
 });
 
-const getUrgency = (...views: ReturnType<typeof buildView>[]) => judgeMembers(views)[0]?.problem?.urgency;
+const getUrgency = (...views: ReturnType<typeof buildView>[]) => checkMembers(views)[0]?.problem?.urgency;
 
 test('an arbiter does not count as working, even if an earlier release reports it too', () => {
   const roles = [undefined, undefined, 'arbiter'];

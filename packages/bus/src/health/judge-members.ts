@@ -1,4 +1,4 @@
-import { type Finding, HEALTH_CHECKS, type Member, type Vitals } from '@colonnade/contracts';
+import { type ClusterMember, HEALTH_CHECKS, type HealthFinding, type Vitals } from '@colonnade/contracts';
 
 type Observer = Pick<Vitals, 'host' | 'members'>;
 
@@ -11,7 +11,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 };
 
 /** One member, with the hosts that see it working and those that see its `fault`. Releases up to 0.5.0 send no `role`. */
-type MemberViews = Member & { role: string | undefined; working: string[]; failing: string[] };
+type MemberViews = ClusterMember & { role: string | undefined; working: string[]; failing: string[] };
 
 function collectViews(vitals: readonly Observer[]): MemberViews[] {
   const observations = vitals.flatMap(({ host, members = [] }) =>
@@ -22,7 +22,7 @@ function collectViews(vitals: readonly Observer[]): MemberViews[] {
     const failingViews = views.filter(({ member }) => member.fault !== null);
     const listHosts = (subset: typeof views) => [...new Set(subset.map(({ host }) => host))].sort();
     return {
-      ...((failingViews[0] ?? views[0])?.member as Member),
+      ...((failingViews[0] ?? views[0])?.member as ClusterMember),
       role: views.find(({ member }) => member.role !== undefined)?.member.role,
       working: listHosts(views.filter(({ member }) => member.fault === null)),
       failing: listHosts(failingViews),
@@ -34,7 +34,7 @@ function collectViews(vitals: readonly Observer[]): MemberViews[] {
 const isWorking = ({ working, failing }: MemberViews): boolean => working.length > failing.length;
 
 /** Lists each member once, with its fault unless it works for most hosts. */
-export function listMembers(vitals: readonly Observer[]): Member[] {
+export function listMembers(vitals: readonly Observer[]): ClusterMember[] {
   return collectViews(vitals).map((member) => ({
     kind: member.kind,
     address: member.address,
@@ -46,9 +46,9 @@ export function listMembers(vitals: readonly Observer[]): Member[] {
  * Reports each member of MongoDB, Redis or Sentinel that does not work for some host. A lone server has the `service`
  * check.
  */
-export function judgeMembers(vitals: readonly Observer[]): Finding[] {
+export function checkMembers(vitals: readonly Observer[]): HealthFinding[] {
   const members = collectViews(vitals);
-  return members.flatMap((member): Finding[] => {
+  return members.flatMap((member): HealthFinding[] => {
     const { kind, address, fault } = member;
     const peers = members.filter((other) => other.kind === kind);
     if (fault === null || (kind === 'MongoDB' && peers.length === 1)) return [];

@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Finding, listProblems, unanswering, type Vitals, withUnknowns } from '@colonnade/contracts';
-import { judgeMembers, listMembers } from './judge-members.ts';
-import { judgeClocks, judgeMinimums, judgeReadiness, judgeUnreported } from './judge-processes.ts';
+import {
+  addUnknownFindings,
+  buildUnresponsiveFinding,
+  type HealthFinding,
+  listHealthProblems,
+  type Vitals,
+} from '@colonnade/contracts';
+import { checkMembers, listMembers } from './judge-members.ts';
+import { checkClocks, checkMinimumInstances, checkMissingVitals, checkReadiness } from './judge-processes.ts';
 
-const formatProblems = (findings: readonly Finding<string>[]) =>
-  listProblems(findings).map((problem) => `${problem.urgency}: ${problem.title}`);
+const formatProblems = (findings: readonly HealthFinding<string>[]) =>
+  listHealthProblems(findings).map((problem) => `${problem.urgency}: ${problem.title}`);
 const buildProcesses = (service: string, pinged: number, reported: number) => ({
   services: Array.from({ length: pinged }, () => ({ name: service })),
   vitals: Array.from({ length: reported }, () => ({ service }) as Vitals),
@@ -14,7 +20,7 @@ const buildProcesses = (service: string, pinged: number, reported: number) => ({
 test('the majority decides which clock is wrong, and a slow survey is not a difference', () => {
   const checkOffsets = (offsets: Record<string, number>, windowMs = 1000) =>
     formatProblems(
-      judgeClocks(
+      checkClocks(
         Object.entries(offsets).map(([host, ms]) => ({ host, clock_ms: 1e12 + ms })),
         windowMs,
       ),
@@ -35,21 +41,23 @@ test('of two hosts, only the one whose clock is far from ours is wrong, even in 
     { host: 'b', clock_ms: Date.now() + 3_600_000 },
   ];
   assert.deepEqual(
-    judgeClocks(clocks, 1000).map(({ about }) => about),
+    checkClocks(clocks, 1000).map(({ about }) => about),
     ['b'],
   );
 });
 
 test('a standby counts toward a minimum, and a service that is gone is left to its own check', () => {
   const checkCounts = (pinged: number, reported: number) =>
-    formatProblems(judgeMinimums(buildProcesses('hook-runner', pinged, reported), { 'hook-runner': 2 }));
+    formatProblems(
+      checkMinimumInstances(buildProcesses('hook-runner', pinged, reported), { 'hook-runner': 2 }),
+    );
   assert.deepEqual([checkCounts(1, 2), checkCounts(3, 3), checkCounts(0, 0)], [[], [], []]);
   assert.deepEqual(checkCounts(1, 1), ['soon: hook-runner has 1 of its 2 processes']);
 });
 
 test('a process that sends no vitals makes the checks that need them unknown', () => {
-  assert.deepEqual(judgeUnreported(buildProcesses('crypto-kms', 2, 2)), []);
-  const [problem] = listProblems(judgeUnreported(buildProcesses('crypto-kms', 2, 1)));
+  assert.deepEqual(checkMissingVitals(buildProcesses('crypto-kms', 2, 2)), []);
+  const [problem] = listHealthProblems(checkMissingVitals(buildProcesses('crypto-kms', 2, 1)));
   assert.equal(problem?.title, 'Unknown: health cannot read the report of crypto-kms');
   assert.ok(problem.unknown?.includes('root_key') && !problem.unknown.includes('references'));
 });
@@ -57,14 +65,14 @@ test('a process that sends no vitals makes the checks that need them unknown', (
 test("a standby's report does not stand in for the leader's", () => {
   const standby = { service: 'hook-runner', hook_runner: { role: 'standby' } } as Vitals;
   assert.deepEqual(
-    formatProblems(judgeUnreported({ services: [{ name: 'hook-runner' }], vitals: [standby] })),
+    formatProblems(checkMissingVitals({ services: [{ name: 'hook-runner' }], vitals: [standby] })),
     ['soon: Unknown: health cannot read the report of hook-runner'],
   );
 });
 
 test('missing evidence gets its own problem only if no other problem explains it', () => {
-  const outage = unanswering('The store', 'The store is unreachable', '', ['store']);
-  assert.deepEqual(formatProblems(withUnknowns([outage], ['store', 'hook-runner'])), [
+  const outage = buildUnresponsiveFinding('The store', 'The store is unreachable', '', ['store']);
+  assert.deepEqual(formatProblems(addUnknownFindings([outage], ['store', 'hook-runner'])), [
     'now: The store is unreachable',
     'soon: Unknown: health cannot read hook-runner',
   ]);
@@ -78,18 +86,18 @@ test('a process that stays unready is a problem, which is urgent if no other is 
   });
   assert.deepEqual(
     formatProblems(
-      judgeReadiness([buildUnreadyVitals('a', 'store', 5000), buildUnreadyVitals('b', 'bridge', 60_000)]),
+      checkReadiness([buildUnreadyVitals('a', 'store', 5000), buildUnreadyVitals('b', 'bridge', 60_000)]),
     ),
     [],
   );
   const title = 'pillar-merger on a is running but not ready';
   assert.deepEqual(
     formatProblems(
-      judgeReadiness([buildUnreadyVitals('a', 'store', 60_000), buildUnreadyVitals('b', 'store', 0)]),
+      checkReadiness([buildUnreadyVitals('a', 'store', 60_000), buildUnreadyVitals('b', 'store', 0)]),
     ),
     [`soon: ${title}`],
   );
-  assert.deepEqual(formatProblems(judgeReadiness([buildUnreadyVitals('a', 'store', 60_000)])), [
+  assert.deepEqual(formatProblems(checkReadiness([buildUnreadyVitals('a', 'store', 60_000)])), [
     `now: ${title}`,
   ]);
 });
@@ -103,16 +111,18 @@ test('a member that only one host cannot reach points to the network, and a lost
       fault: down.includes(address) ? 'does not answer' : null,
     })),
   });
-  const [partitionProblem, ...others] = listProblems(judgeMembers([buildView('a', 'b'), buildView('c')]));
+  const [partitionProblem, ...others] = listHealthProblems(
+    checkMembers([buildView('a', 'b'), buildView('c')]),
+  );
   assert.deepEqual([partitionProblem?.urgency, others], ['soon', []]);
   assert.match(partitionProblem?.detail ?? '', /works from c but not from a/u);
   const brokenPath = [buildView('a', 'c'), buildView('b'), buildView('c', 'a')];
-  assert.deepEqual(formatProblems(judgeMembers(brokenPath)), [
+  assert.deepEqual(formatProblems(checkMembers(brokenPath)), [
     'soon: The MongoDB member a does not answer',
     'soon: The MongoDB member c does not answer',
   ]);
   assert.deepEqual(listMembers(brokenPath), buildView('b').members);
-  assert.deepEqual(formatProblems(judgeMembers([buildView('a', 'b', 'c')])), [
+  assert.deepEqual(formatProblems(checkMembers([buildView('a', 'b', 'c')])), [
     'now: The MongoDB member b does not answer',
     'now: The MongoDB member c does not answer',
   ]);
@@ -121,7 +131,7 @@ test('a member that only one host cannot reach points to the network, and a lost
 test('Redis needs no majority, so dead or stale replicas are urgent only if no server works', () => {
   const getUrgency = (...failures: (string | null)[]) => {
     const members = failures.map((fault, index) => ({ kind: 'Redis', address: `r${index}`, fault }));
-    return judgeMembers([{ host: 'a', members }])[0]?.problem?.urgency;
+    return checkMembers([{ host: 'a', members }])[0]?.problem?.urgency;
   };
   const dead = 'does not answer';
   assert.deepEqual([getUrgency(null, dead), getUrgency(null, null, dead, dead, dead)], ['soon', 'soon']);

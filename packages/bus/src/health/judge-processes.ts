@@ -1,11 +1,11 @@
 import {
-  type Finding,
+  buildUnknownFinding,
+  formatQuantity,
   HEALTH_CHECKS,
+  type HealthFinding,
   OPTIONAL_SERVICES,
   type PartName,
-  quantity,
   SERVICES,
-  unknownState,
   type Vitals,
 } from '@colonnade/contracts';
 
@@ -15,7 +15,7 @@ type Processes = { services: readonly { name: string }[]; vitals: readonly Vital
 const REPORTED_ELSEWHERE = new Set(['bridge', 'salt-box', 'outbox', 'exchange']);
 
 /** Lists the expected services that have no responding process. */
-export function findSilent({ services }: Processes, optional: readonly string[]): string[] {
+export function findUnresponsiveServices({ services }: Processes, optional: readonly string[]): string[] {
   const expected = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || optional.includes(name));
   return expected.filter((service) => !services.some(({ name }) => name === service));
 }
@@ -32,8 +32,11 @@ function countProcesses(
 }
 
 /** Reports the services that have some processes, but too few. */
-export function judgeMinimums(processes: Processes, minimums: Readonly<Record<string, number>>): Finding[] {
-  return Object.entries(minimums).flatMap(([service, minimum]): Finding[] => {
+export function checkMinimumInstances(
+  processes: Processes,
+  minimums: Readonly<Record<string, number>>,
+): HealthFinding[] {
+  return Object.entries(minimums).flatMap(([service, minimum]): HealthFinding[] => {
     const { pinged, reported } = countProcesses(processes, service);
     const running = Math.max(pinged, reported);
     if (pinged === 0 || running >= minimum) return [];
@@ -45,24 +48,26 @@ export function judgeMinimums(processes: Processes, minimums: Readonly<Record<st
 }
 
 /** Reports the processes that answer a ping but send no vitals. */
-export function judgeUnreported({ services, vitals }: Processes): Finding[] {
+export function checkMissingVitals({ services, vitals }: Processes): HealthFinding[] {
   const active = vitals.filter((report) => report.hook_runner?.role !== 'standby');
   return [...new Set(services.map(({ name }) => name))].flatMap((service) => {
     const { pinged, reported } = countProcesses({ services, vitals: active }, service);
     if (reported >= pinged) return [];
-    const detail = `${quantity(pinged - reported, 'process answers', 'processes answer')} pings but sent no report. Check its load, its disk and its log. After an upgrade, make sure that NATS has loaded the new configuration.`;
-    return unknownState(`the report of ${service}`, detail, ['vitals']);
+    const detail = `${formatQuantity(pinged - reported, 'process answers', 'processes answer')} pings but sent no report. Check its load, its disk and its log. After an upgrade, make sure that NATS has loaded the new configuration.`;
+    return buildUnknownFinding(`the report of ${service}`, detail, ['vitals']);
   });
 }
 
 /** Returns one finding for each service with processes that say that they cannot work. */
-export function judgeReadiness(vitals: readonly Pick<Vitals, 'service' | 'host' | 'unready'>[]): Finding[] {
+export function checkReadiness(
+  vitals: readonly Pick<Vitals, 'service' | 'host' | 'unready'>[],
+): HealthFinding[] {
   const listPersistentFailures = ({ unready = [] }: Pick<Vitals, 'unready'>) =>
     unready.filter(
       ({ check, for_ms }) => for_ms >= HEALTH_CHECKS.ready.limits.forMs && !REPORTED_ELSEWHERE.has(check),
     );
   return Array.from(Map.groupBy(vitals, ({ service }) => service)).flatMap(
-    ([service, reports]): Finding[] => {
+    ([service, reports]): HealthFinding[] => {
       const unready = reports.filter((report) => listPersistentFailures(report).length > 0);
       if (unready.length === 0) return [];
       const hosts = [...new Set(unready.map(({ host }) => host))].sort().join(', ');
@@ -83,10 +88,10 @@ export function judgeReadiness(vitals: readonly Pick<Vitals, 'service' | 'host' 
  * Reports each host whose clock disagrees with the median. In a tie, the clock closer to ours counts as right.
  * @param windowMs the span within which all the clocks were read, which does not count as a difference
  */
-export function judgeClocks(
+export function checkClocks(
   vitals: readonly Pick<Vitals, 'host' | 'clock_ms'>[],
   windowMs: number,
-): Finding[] {
+): HealthFinding[] {
   const clocks = new Map(
     vitals.flatMap(({ host, clock_ms }) => (clock_ms === undefined ? [] : [[host, clock_ms]])),
   );
@@ -94,7 +99,7 @@ export function judgeClocks(
   const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
   const median = Date.now() < (low + high) / 2 ? low : high;
   const { skewMs, urgentMs } = HEALTH_CHECKS.clock.limits;
-  return Array.from(clocks).flatMap(([host, clockMs]): Finding[] => {
+  return Array.from(clocks).flatMap(([host, clockMs]): HealthFinding[] => {
     const offsetMs = Math.abs(clockMs - median);
     if (offsetMs - windowMs <= skewMs) return [];
     const problem = {

@@ -1,9 +1,9 @@
 import {
-  type Evidence,
-  type Finding,
+  buildUnresponsiveFinding,
+  type EvidenceSource,
+  type HealthFinding,
   type PartName,
-  plural,
-  unanswering,
+  pluralize,
   type Vitals,
 } from '@colonnade/contracts';
 import type { Placement } from '../deploy-notes.ts';
@@ -32,12 +32,12 @@ const OUTAGE_EFFECTS: Readonly<Record<string, string>> = {
  * @param placement the processes installed by `colonnade deploy`, if it was used
  * @param pinged the service of each process that answered a ping, which is faster than reading its vitals
  */
-export function judgeServices(
+export function checkServices(
   silent: readonly string[],
   running: readonly Process[],
   placement: Placement,
   pinged: readonly string[],
-): Finding[] {
+): HealthFinding[] {
   const hosts = Map.groupBy(findMissing(running, placement, pinged), ({ host }) => host);
   const lostHosts = findLostHosts(running, placement, pinged);
   return [
@@ -50,9 +50,9 @@ export function judgeServices(
         OUTAGE_EFFECTS[service],
         (service === 'hook-runner' && describeStandbys(running)) || startAdvice,
       ];
-      const missingEvidence: Evidence[] =
+      const missingEvidence: EvidenceSource[] =
         service === 'hook-runner' || service === 'tls-rotator' ? [service] : [];
-      const finding = unanswering(
+      const finding = buildUnresponsiveFinding(
         service,
         `${service} does not answer`,
         detail.filter(Boolean).join(' '),
@@ -110,7 +110,7 @@ function checkHost(
   host: string,
   missing: Placement,
   evidence: { silent: readonly string[]; placement: Placement; isGone: boolean },
-): Finding[] {
+): HealthFinding[] {
   const { silent, placement, isGone } = evidence;
   const services = [...new Set(missing.map(({ service }) => service))];
   const stopped = services.filter((service) => silent.includes(service));
@@ -130,7 +130,7 @@ function checkHost(
         detail: `It ran ${names}. ${effects.join(' ')} If the host is up, "colonnade deploy apply" starts them again. Otherwise bring it back, or set up an empty host with the same name and run that command.`,
       }
     : {
-        title: `${plural(missing.length, 'A process is', `${missing.length} processes are`)} missing on ${host}: ${names}`,
+        title: `${pluralize(missing.length, 'A process is', `${missing.length} processes are`)} missing on ${host}: ${names}`,
         detail: `${effects.join(' ')} Run "colonnade doctor" to see why.`,
       };
   return [
@@ -150,7 +150,7 @@ function describeStandbys(running: readonly Process[]): string | undefined {
  * Reports more than one leading hook-runner. An older one counts as a leader, because it reports no role and answers
  * only while it leads.
  */
-export function judgeLeaders(running: readonly Process[]): Finding[] {
+export function checkLeaders(running: readonly Process[]): HealthFinding[] {
   const leaders = running.filter(
     (instance) => instance.service === 'hook-runner' && instance.hook_runner?.role !== 'standby',
   );

@@ -1,19 +1,19 @@
 import {
   AUDIT_DEAD_STREAM,
   AUDIT_STREAM,
-  adviseMoreSpace,
   CONSUMERS,
-  describeFill,
+  describeUsage,
   EVENTS_STREAM,
-  type Finding,
+  formatQuantity,
+  getStreamCapacityAdvice,
   HEALTH_CHECKS,
+  type HealthFinding,
   KMS_STATE_STREAM,
   KMS_USED_STREAM,
   LIMITS,
   type PartName,
   POSSIBLE_CONSUMERS,
-  quantity,
-  RESTART_NATS,
+  RESTART_NATS_ADVICE,
   SERVICE_EVENTS_STREAM,
   SHARED_FILES_STREAM,
   STREAMS,
@@ -21,8 +21,8 @@ import {
   type Vitals,
 } from '@colonnade/contracts';
 import type { Placement } from '../deploy-notes.ts';
-import type { ConsumerLag, StreamFill } from '../inspect.ts';
-import { findUnstored } from '../unanswered.ts';
+import type { ConsumerLag, StreamStatus } from '../inspect.ts';
+import { findStalledStreams } from '../unanswered.ts';
 
 /** Above this fraction, the next message may not fit. */
 const FULL_SHARE = 0.95;
@@ -37,9 +37,9 @@ const PROVISION_COMMANDS = '"colonnade deploy apply" or "node lib/provision.cjs 
 const FULL_STREAM_ADVICE: Readonly<Record<string, string>> = {
   [AUDIT_STREAM]:
     'When it is full, changes and merges are refused. It keeps each record until every audit-sink has it, so check that all of them run, and look in their logs.',
-  [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${adviseMoreSpace('audit')}`,
-  [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${adviseMoreSpace('events')}`,
-  [SERVICE_EVENTS_STREAM]: `A service that holds 80 % cannot publish. Let that reader catch up. If a subscriber is gone, run "colonnade subscription delete SERVICE". ${adviseMoreSpace('service_events')}`,
+  [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${getStreamCapacityAdvice('audit')}`,
+  [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${getStreamCapacityAdvice('events')}`,
+  [SERVICE_EVENTS_STREAM]: `A service that holds 80 % cannot publish. Let that reader catch up. If a subscriber is gone, run "colonnade subscription delete SERVICE". ${getStreamCapacityAdvice('service_events')}`,
   [TASK_STATES_STREAM]:
     'When it is full, new tasks get no identity. End abandoned tasks with "colonnade task state ID cancelled", which frees their space an hour later, and create new ones with --expires-in.',
   [KMS_STATE_STREAM]:
@@ -51,13 +51,16 @@ const FULL_STREAM_ADVICE: Readonly<Record<string, string>> = {
 };
 
 /** The slowest reader's backlog of service events, which is the only space that cannot be freed. */
-export type Unhandled = { reader: string; bytes: number };
+export type ServiceEventBacklog = { reader: string; bytes: number };
 
-type StreamUsage = Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
+type StreamUsage = Pick<StreamStatus, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
 
 /** Checks the usage of every stream that rejects messages when full. */
-export function judgeFill(streams: readonly StreamUsage[], backlog: Unhandled | undefined): Finding[] {
-  return streams.flatMap((stream): Finding[] => {
+export function checkStreamUsage(
+  streams: readonly StreamUsage[],
+  backlog: ServiceEventBacklog | undefined,
+): HealthFinding[] {
+  return streams.flatMap((stream): HealthFinding[] => {
     const { name, bytes, maxBytes } = stream;
     const advice = FULL_STREAM_ADVICE[name];
     if (advice === undefined || maxBytes <= 0) return [];
@@ -66,7 +69,7 @@ export function judgeFill(streams: readonly StreamUsage[], backlog: Unhandled | 
     const usedBytes = isServiceEvents ? backlog?.bytes : bytes;
     if (usedBytes === undefined) return [];
     const used = usedBytes / maxBytes;
-    const title = `The stream ${name} is ${describeFill(used)}${isServiceEvents ? ` of events waiting for ${backlog?.reader}` : ''}`;
+    const title = `The stream ${name} is ${describeUsage(used)}${isServiceEvents ? ` of events waiting for ${backlog?.reader}` : ''}`;
     const isFull = isServiceEvents
       ? used + LIMITS.serviceEventBytes / maxBytes >= MAX_SERVICE_SHARE
       : used >= FULL_SHARE;
@@ -85,12 +88,15 @@ function describeTimeLeft({ bytes, maxBytes, firstAtMs }: StreamUsage): string {
   if (firstAtMs === undefined || bytes === 0) return '';
   const hours = Math.floor(((Date.now() - firstAtMs) * (maxBytes / bytes - 1)) / HOUR_MS);
   if (hours < 1) return 'At this rate, it will be full within an hour. ';
-  const timeLeft = hours < 48 ? quantity(hours, 'hour') : quantity(Math.floor(hours / 24), 'day');
+  const timeLeft = hours < 48 ? formatQuantity(hours, 'hour') : formatQuantity(Math.floor(hours / 24), 'day');
   return `At this rate, it will be full in about ${timeLeft}. `;
 }
 
 /** Reports the required streams and readers that are missing from NATS. */
-export function judgeProvisioned(streams: readonly StreamFill[], readers: readonly ConsumerLag[]): Finding[] {
+export function checkProvisioned(
+  streams: readonly StreamStatus[],
+  readers: readonly ConsumerLag[],
+): HealthFinding[] {
   const existingNames = new Set([...streams.map(({ name }) => name), ...readers.map(formatReaderName)]);
   const requiredConsumers = CONSUMERS.filter(
     ({ stream, optional }) => !optional && existingNames.has(stream),
@@ -111,11 +117,14 @@ export function judgeProvisioned(streams: readonly StreamFill[], readers: readon
     }));
 }
 
-export function judgeStoring(streams: readonly StreamFill[], vitals: readonly Vitals[]): Finding[] {
-  return findUnstored(streams, vitals).map((name) => ({
+export function checkStalledStreams(
+  streams: readonly StreamStatus[],
+  vitals: readonly Vitals[],
+): HealthFinding[] {
+  return findStalledStreams(streams, vitals).map((name) => ({
     check: 'storing',
     about: name,
-    problem: { urgency: 'now', title: `NATS stores nothing in ${name}`, detail: RESTART_NATS },
+    problem: { urgency: 'now', title: `NATS stores nothing in ${name}`, detail: RESTART_NATS_ADVICE },
   }));
 }
 
@@ -124,11 +133,11 @@ export function judgeStoring(streams: readonly StreamFill[], vitals: readonly Vi
  * @param kind for example, `NATS server`
  * @param lostHosts the hosts that are down. `colonnade deploy` names each server after its host
  */
-export function judgeCopies(
+export function checkReplicas(
   kind: string,
-  streams: readonly Pick<StreamFill, 'behind'>[],
+  streams: readonly Pick<StreamStatus, 'behind'>[],
   lostHosts: readonly string[] = [],
-): Finding[] {
+): HealthFinding[] {
   const missingByServer = Map.groupBy(
     streams.flatMap(({ behind }) => behind),
     (server) => server,
@@ -138,7 +147,7 @@ export function judgeCopies(
     about: `${kind} ${server}`,
     problem: {
       urgency: 'soon',
-      title: `The ${kind} ${server} is unreachable, so ${quantity(length, 'stream is', 'streams are')} missing a copy`,
+      title: `The ${kind} ${server} is unreachable, so ${formatQuantity(length, 'stream is', 'streams are')} missing a copy`,
       detail: lostHosts.includes(server)
         ? 'Its host is down, so MongoDB, Redis and Sentinel have each lost a member too. Losing another of their hosts would stop the installation. Bring the host back, or replace it.'
         : 'If another server fails, these streams stop working. If the host is up, restart the server, because it does not recover from a full disk by itself: "systemctl restart colonnade-nats", or "colonnade-exchange" for the exchange.',
@@ -150,19 +159,19 @@ export function judgeCopies(
  * Reports readers that are absent.
  * @param silent the services that are already reported as down
  */
-export function judgeReaders(
+export function checkReaders(
   readers: readonly ConsumerLag[],
   silent: readonly string[],
   placement: Placement = [],
   lostHosts: readonly string[] = [],
-): Finding[] {
+): HealthFinding[] {
   const [first, second] = placement.filter(({ service }) => service === 'audit-sink');
   const hasCopy = readers.some(({ name }) => name === 'copy');
   const logs = new Map([
     ['file', { name: hasCopy ? 'the first audit log' : 'the audit log', host: first?.host }],
     ['copy', { name: 'the copy of the audit log', host: second?.host }],
   ]);
-  return readers.flatMap((reader): Finding[] => {
+  return readers.flatMap((reader): HealthFinding[] => {
     const { stream, name, pending } = reader;
     const user =
       POSSIBLE_CONSUMERS.find((consumer) => consumer.stream === stream && consumer.durable === name)?.user ??
@@ -179,13 +188,13 @@ export function judgeReaders(
       description.detail = `Its host, ${log.host}, does not answer. The log catches up when the host is back.`;
     const about = formatReaderName(reader);
     return [
-      { check: 'reader', part: blameReader(about), about, problem: { urgency: 'soon', ...description } },
+      { check: 'reader', part: getReaderPart(about), about, problem: { urgency: 'soon', ...description } },
     ];
   });
 }
 
 /** @param reader as `STREAM/NAME` */
-export function blameReader(reader: string): PartName {
+export function getReaderPart(reader: string): PartName {
   if (!reader.startsWith(`${AUDIT_STREAM}/`)) return 'hook-runner';
   return reader === `${AUDIT_STREAM}/webhook` ? 'audit-webhook' : 'audit-log';
 }

@@ -1,14 +1,14 @@
-import { type BusUser, busRights, ColonnadeError, LIMITS, STREAMS } from '@colonnade/contracts';
+import { type BusUser, ColonnadeError, getBusPermissions, LIMITS, STREAMS } from '@colonnade/contracts';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from '../logger.ts';
-import { describeForeign, isOwnStream, USE_OWN_ACCOUNT } from '../ownership.ts';
+import { describeForeignStream, isOwnStream, OWN_ACCOUNT_ADVICE } from '../ownership.ts';
 import { createPing } from '../ping.ts';
-import type { PresentStreams } from '../streams.ts';
+import type { ExistingStreams } from '../streams.ts';
 import { retryWhileLeaderless } from '../until-led.ts';
 import { isNotPermitted } from '../wire-error.ts';
-import { type Demand, judgeAccount } from './limits.ts';
-import { judgeServer } from './server.ts';
+import { checkAccountLimits, type StreamRequirements } from './limits.ts';
+import { listServerWarnings } from './server.ts';
 
 const NO_JETSTREAM_MESSAGE =
   'JetStream is not available: enable "jetstream" both in the configuration of the server and for the account';
@@ -25,7 +25,7 @@ export async function checkServer(
 ): Promise<void> {
   // The server announces an account's own max_payload only after the login.
   await createPing(connection)().catch(() => undefined);
-  for (const warning of connection.info ? judgeServer(connection.info, payloadBytes) : [])
+  for (const warning of connection.info ? listServerWarnings(connection.info, payloadBytes) : [])
     warn(connection, logger, warning);
 }
 
@@ -33,14 +33,14 @@ export async function checkServer(
  * Checks the server, and those required streams that a service is permitted to look at.
  * @throws ColonnadeError `misconfigured`, naming every stream that belongs to another application
  */
-export async function checkForService(
+export async function checkServiceRequirements(
   connection: NatsConnection,
   user: BusUser,
   logger: BusLogger,
 ): Promise<void> {
   await checkServer(connection, logger);
   const { streams } = await jetstreamManager(connection, { checkAPI: false, timeout: STARTUP_WAIT_MS });
-  const { publish } = busRights(user);
+  const { publish } = getBusPermissions(user);
   const names = STREAMS.filter((name) => publish.includes(`$JS.API.STREAM.INFO.${name}`));
   const results = await Promise.allSettled(names.map((name) => streams.info(name)));
   if (results.some((result) => result.status === 'rejected' && lacksJetStream(result.reason)))
@@ -48,7 +48,7 @@ export async function checkForService(
   const configs = results.flatMap((result) => (result.status === 'fulfilled' ? result.value.config : []));
   assertNoObstacles(
     `${user} cannot use this NATS account`,
-    configs.filter((config) => !isOwnStream(config)).map(describeForeign),
+    configs.filter((config) => !isOwnStream(config)).map(describeForeignStream),
   );
 }
 
@@ -57,9 +57,9 @@ export async function checkForService(
  * @param foreign other applications' streams that have one of Colonnade's names
  * @throws ColonnadeError `misconfigured`, listing every obstacle
  */
-export async function checkForProvisioning(
+export async function checkProvisioningRequirements(
   connection: NatsConnection,
-  requirements: Demand & { foreign: PresentStreams },
+  requirements: StreamRequirements & { foreign: ExistingStreams },
   logger: BusLogger,
 ): Promise<void> {
   const { streams, present, foreign } = requirements;
@@ -78,12 +78,12 @@ export async function checkForProvisioning(
     ({ name, num_replicas = 1 }) => num_replicas > (present.get(name)?.num_replicas ?? 1),
   );
   assertNoObstacles('nothing was changed, because NATS cannot hold the streams', [
-    ...streams.flatMap(({ name }) => foreign.get(name) ?? []).map(describeForeign),
+    ...streams.flatMap(({ name }) => foreign.get(name) ?? []).map(describeForeignStream),
     ...(await findOverlaps(manager, requirements)),
     ...(jetstream && !cluster && addsCopies
       ? ['the server is not part of a cluster, so it can keep only one copy: set NATS_REPLICAS=1']
       : []),
-    ...(account ? judgeAccount(account, requirements) : []),
+    ...(account ? checkAccountLimits(account, requirements) : []),
   ]);
 }
 
@@ -107,14 +107,17 @@ function lacksJetStream(error: unknown): boolean {
 }
 
 /** Finds streams with other names that already store the subjects of a stream that is yet to be created. */
-async function findOverlaps(manager: JetStreamManager, { streams, present }: Demand): Promise<string[]> {
+async function findOverlaps(
+  manager: JetStreamManager,
+  { streams, present }: StreamRequirements,
+): Promise<string[]> {
   const overlaps: string[] = [];
   for (const { name, subjects } of streams.filter((stream) => !present.has(stream.name))) {
     for (const subject of subjects) {
       const holders = await requestIfPermitted(() => Array.fromAsync(manager.streams.names(subject)));
       if (holders === undefined) return overlaps;
       for (const holder of holders.filter((other) => other !== name))
-        overlaps.push(`the stream ${holder} already stores subjects in ${subject}: ${USE_OWN_ACCOUNT}`);
+        overlaps.push(`the stream ${holder} already stores subjects in ${subject}: ${OWN_ACCOUNT_ADVICE}`);
     }
   }
   return overlaps;

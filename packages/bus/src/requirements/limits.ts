@@ -1,13 +1,13 @@
-import { ColonnadeError, type ConsumerDefinition, quantity } from '@colonnade/contracts';
+import { ColonnadeError, type ConsumerDefinition, formatQuantity } from '@colonnade/contracts';
 import type { JetStreamAccountStats } from '@nats-io/jetstream';
 import { millis } from '@nats-io/transport-node';
-import type { PresentStreams, WantedStream } from '../streams.ts';
+import type { DesiredStream, ExistingStreams } from '../streams.ts';
 
 /** The streams that should exist after provisioning, and those that exist now. */
-export type Demand = {
-  streams: readonly WantedStream[];
+export type StreamRequirements = {
+  streams: readonly DesiredStream[];
   consumers: readonly ConsumerDefinition[];
-  present: PresentStreams;
+  present: ExistingStreams;
   newConsumers: readonly ConsumerDefinition[];
 };
 
@@ -16,14 +16,17 @@ type Usage = Omit<JetStreamAccountStats, 'api'>;
 const LOWER_SIZES_ADVICE = 'or lower AUDIT_MAX_MIB, EVENTS_MAX_MIB or SERVICE_EVENTS_MAX_MIB';
 
 const formatMib = (bytes: number) => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
-const getMaxBytes = ({ max_bytes = 0 }: WantedStream) => Math.max(max_bytes, 0);
-const getReplicatedBytes = (stream: WantedStream) => getMaxBytes(stream) * (stream.num_replicas ?? 1);
+const getMaxBytes = ({ max_bytes = 0 }: DesiredStream) => Math.max(max_bytes, 0);
+const getReplicatedBytes = (stream: DesiredStream) => getMaxBytes(stream) * (stream.num_replicas ?? 1);
 const sum = (numbers: readonly number[]) => numbers.reduce((total, value) => total + value, 0);
-const getMaxAckPending = (consumers: Demand['consumers']) =>
+const getMaxAckPending = (consumers: StreamRequirements['consumers']) =>
   Math.max(0, ...consumers.map((consumer) => consumer.maxAckPending));
 
 /** Lists the account's limits at which provisioning would stop. Whatever already exists is never held against it. */
-export function judgeAccount(account: JetStreamAccountStats, requirements: Demand): string[] {
+export function checkAccountLimits(
+  account: JetStreamAccountStats,
+  requirements: StreamRequirements,
+): string[] {
   const { tiers } = account;
   if (tiers === undefined) return checkUsage(account, requirements, getReplicatedBytes);
   // A tier holds the streams with one number of copies, and counts the size of each stream only once.
@@ -45,7 +48,11 @@ export function judgeAccount(account: JetStreamAccountStats, requirements: Deman
   );
 }
 
-function checkUsage(usage: Usage, requirements: Demand, countBytes: typeof getMaxBytes): string[] {
+function checkUsage(
+  usage: Usage,
+  requirements: StreamRequirements,
+  countBytes: typeof getMaxBytes,
+): string[] {
   const { limits } = usage;
   const { streams, consumers, present, newConsumers } = requirements;
   const existing = streams.flatMap(({ name }) => present.get(name) ?? []);
@@ -88,7 +95,7 @@ function checkCountLimit(setting: string, limit: number, needed: number): string
  * Adds the setting and the required value to the server's refusal. This covers the limits that cannot be checked in
  * advance, because NATS doesn't show the server's own limits to an account.
  */
-export function explainLimit(cause: Error, { streams, consumers }: Demand): Error {
+export function explainLimitError(cause: Error, { streams, consumers }: StreamRequirements): Error {
   const windowS = millis(Math.max(...streams.map((stream) => stream.duplicate_window ?? 0))) / 1000;
   const fixes: readonly (readonly [RegExp, string])[] = [
     // A cluster also reports "insufficient resources" while a stream gains copies, but that is temporary.
@@ -106,7 +113,7 @@ export function explainLimit(cause: Error, { streams, consumers }: Demand): Erro
     ],
     [
       /maximum number of streams/u,
-      `Colonnade needs ${quantity(streams.length, 'stream')}: raise the account's max_streams`,
+      `Colonnade needs ${formatQuantity(streams.length, 'stream')}: raise the account's max_streams`,
     ],
   ];
   const [, fix] = fixes.find(([pattern]) => pattern.test(cause.message)) ?? [];

@@ -1,6 +1,6 @@
 import { LIMITS } from '@colonnade/contracts';
-import type { SaltBox, SaltBoxCollection, SaltBoxMinion } from '@colonnade/estate-store/salt-box';
-import type { Ledger } from './ledger.ts';
+import type { SaltBoxCollection, SaltBoxData, SaltBoxMinion } from '@colonnade/estate-store/salt-box';
+import type { AdoptionLedger } from './ledger.ts';
 
 /**
  * An adopted collection. `branch` lists the collection IDs from the root down to this one, and `members` holds minion
@@ -14,7 +14,7 @@ type CollectionNode = {
   candidates?: ReadonlySet<string> | undefined;
 };
 /** Collections by ID. Parents come before their children, and older siblings before younger ones. */
-export type Tree = ReadonlyMap<string, CollectionNode>;
+export type AdoptedTree = ReadonlyMap<string, CollectionNode>;
 
 /** The estate's current memberships by `MASTER/ID`, and the parent of each of its collections. */
 export type Fleet = {
@@ -22,10 +22,14 @@ export type Fleet = {
   parents: ReadonlyMap<string, string | null>;
 };
 
-export type Member = SaltBoxMinion & { collections: readonly string[] };
+export type AdoptedMinion = SaltBoxMinion & { collections: readonly string[] };
 
 /** @param owner the tree's owner, or undefined for the caller */
-export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefined): Tree {
+export function planCollectionTree(
+  ledger: AdoptionLedger,
+  source: SaltBoxData,
+  owner: string | undefined,
+): AdoptedTree {
   const tree = new Map<string, CollectionNode>();
   const children = Map.groupBy(source.collections, ({ parentId }) => parentId);
   const unvisited = new Set(source.collections);
@@ -52,7 +56,10 @@ export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefi
   return tree;
 }
 
-function getMatchedMinions(ledger: Ledger, { id, title, matches }: SaltBoxCollection): ReadonlySet<string> {
+function getMatchedMinions(
+  ledger: AdoptionLedger,
+  { id, title, matches }: SaltBoxCollection,
+): ReadonlySet<string> {
   if ('minions' in matches) return matches.minions;
   const summary = `the collection "${title}" (${id}) and those below it get no members`;
   ledger.warnings.add(
@@ -66,11 +73,11 @@ function getMatchedMinions(ledger: Ledger, { id, title, matches }: SaltBoxCollec
  * @returns the adopted minions, by ID
  */
 export function planMinions(
-  ledger: Ledger,
-  source: SaltBox,
-  tree: Tree,
+  ledger: AdoptionLedger,
+  source: SaltBoxData,
+  tree: AdoptedTree,
   fleet: Fleet | undefined,
-): ReadonlyMap<string, Member> {
+): ReadonlyMap<string, AdoptedMinion> {
   const masters = new Set<string>();
   for (const { name, status } of source.masters) {
     const origin = { kind: 'master', id: name, name } as const;
@@ -80,7 +87,7 @@ export function planMinions(
   /** A collection that was created in Colonnade counts as its nearest adopted ancestor. */
   const findNearestNode = (id: string | null | undefined): CollectionNode | undefined =>
     typeof id === 'string' ? (tree.get(id) ?? findNearestNode(fleet?.parents.get(id))) : undefined;
-  const adopted = new Map<string, Member>();
+  const adopted = new Map<string, AdoptedMinion>();
   for (const minion of source.minions) {
     const { id, master, name } = minion;
     const origin = { kind: 'minion', id, name: `${master}/${name}` } as const;
@@ -110,7 +117,7 @@ function keepMemberships(
  * Finds the deepest collections that match a minion. That is enough, because members inherit the pillars of parent
  * collections.
  */
-function findDeepestCollections(tree: Tree, minionId: string): string[] {
+function findDeepestCollections(tree: AdoptedTree, minionId: string): string[] {
   const deepest = new Set<string>();
   for (const [id, { branch, members }] of tree) {
     if (!members.has(minionId)) continue;
@@ -125,10 +132,10 @@ function findDeepestCollections(tree: Tree, minionId: string): string[] {
  * because each request names its collections, but `auto` merges them all.
  * @param names the names of the adopted pillars, by collection
  */
-export function warnOfOrderConflicts(
-  ledger: Ledger,
-  tree: Tree,
-  members: Iterable<Member>,
+export function warnAboutOrderConflicts(
+  ledger: AdoptionLedger,
+  tree: AdoptedTree,
+  members: Iterable<AdoptedMinion>,
   names: ReadonlyMap<string, readonly string[]>,
 ): void {
   const lists = new Map(Array.from(members, ({ collections }) => [String(collections), collections]));

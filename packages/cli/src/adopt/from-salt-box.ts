@@ -1,35 +1,46 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import type { Answer, Api, Query } from '@colonnade/api-client';
-import { ColonnadeError, LIMITS, quantity } from '@colonnade/contracts';
-import { readSaltBox, type SaltBox } from '@colonnade/estate-store/salt-box';
+import type { Api, OperationQuery, OperationResponse } from '@colonnade/api-client';
+import { ColonnadeError, formatQuantity, LIMITS } from '@colonnade/contracts';
+import { readSaltBox, type SaltBoxData } from '@colonnade/estate-store/salt-box';
 import { decodeBase64, KEY_BYTES } from '@colonnade/keyring';
-import { EXIT, refusal, usageError } from '../errors.ts';
-import { readPrivate } from '../host/profiles.ts';
-import { readPlace } from '../host/store-place.ts';
-import { upload } from '../resources/import.ts';
+import { EXIT, refusalError, usageError } from '../errors.ts';
+import { readPrivateFile } from '../host/profiles.ts';
+import { readStoreLocation } from '../host/store-place.ts';
+import { uploadImport } from '../resources/import.ts';
 import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
 import type { Fleet } from './fleet.ts';
-import type { Entry } from './ledger.ts';
-import type { AdoptChoices } from './options.ts';
-import { placeOf } from './pillars.ts';
-import { checkSize, findObstacle, IN_PARTS, type Plan, type PlanInputs, planSaltBox } from './plan.ts';
-import { showAdoption, sourceOf } from './show.ts';
+import type { ImportEntry } from './ledger.ts';
+import type { AdoptCommandOptions } from './options.ts';
+import { getPillarKey } from './pillars.ts';
+import {
+  assertWithinImportLimits,
+  findAdoptionObstacle,
+  planSaltBox,
+  type SaltBoxPlan,
+  type SaltBoxPlanInputs,
+  SPLIT_DATABASE_ADVICE,
+} from './plan.ts';
+import { printAdoption, toImportSource } from './show.ts';
 
-type ImportReport = Answer<'POST /import'>;
+type ImportReport = OperationResponse<'POST /import'>;
 
 /**
  * Implements `adopt --from`: reads a Salt.Box database and imports it through pillar-api.
  * @returns the exit code
  */
-export async function adoptSaltBox(session: Session, url: string, options: AdoptChoices): Promise<number> {
+export async function adoptSaltBox(
+  session: Session,
+  url: string,
+  options: AdoptCommandOptions,
+): Promise<number> {
   const { 'dry-run': dryRun, 'leave-out': leaveOut, 'key-file': keyFile } = options;
   const key = keyFile === undefined ? undefined : readKey(keyFile);
   const source = await readSource(url, options);
   const inputs = { key, ...(await readEstate(session.api(), source)) };
   const { plan, report } = await planWithDryRun(session, source, inputs);
-  const obstacle = findObstacle(plan, leaveOut);
-  if (dryRun || obstacle !== undefined || !session.json) await showAdoption(session, plan, report);
+  const obstacle = findAdoptionObstacle(plan, leaveOut);
+  if (dryRun || obstacle !== undefined || !session.json) await printAdoption(session, plan, report);
   if (obstacle !== undefined) {
     if (!session.json) session.out.note(`nothing was adopted: ${obstacle}`);
     return dryRun ? EXIT.differs : EXIT.refused;
@@ -45,21 +56,21 @@ export async function adoptSaltBox(session: Session, url: string, options: Adopt
     if (session.signal.aborted) session.out.note('interrupted: all or nothing was adopted; see --dry-run');
     throw error;
   });
-  if (session.json) await showAdoption(session, plan, finalReport);
+  if (session.json) await printAdoption(session, plan, finalReport);
   else session.out.note(`done, clock ${finalReport.clock}`);
   return EXIT.ok;
 }
 
 function readKey(file: string): KeyObject {
-  const text = readPrivate(file, 'the key file');
-  if (text === undefined) throw refusal(`${file} does not exist`);
+  const text = readPrivateFile(file, 'the key file');
+  if (text === undefined) throw refusalError(`${file} does not exist`);
   const bytes = decodeBase64(text.trim());
   if (bytes?.length === KEY_BYTES) return createSecretKey(bytes);
-  throw refusal(`${file} must contain only Salt.Box's pillars_kek_b64: ${KEY_BYTES} bytes in base64`);
+  throw refusalError(`${file} must contain only Salt.Box's pillars_kek_b64: ${KEY_BYTES} bytes in base64`);
 }
 
-async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> {
-  const location = url.startsWith('mongodb') ? await readPlace('from', url, options) : undefined;
+async function readSource(url: string, options: AdoptCommandOptions): Promise<SaltBoxData> {
+  const location = url.startsWith('mongodb') ? await readStoreLocation('from', url, options) : undefined;
   if (location?.kind !== 'mongodb') throw usageError('--from must be mongodb://host:port/database');
   return await readSaltBox(location).catch((error) => {
     if (!(error instanceof ColonnadeError)) throw error;
@@ -73,7 +84,7 @@ async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> 
 }
 
 /** Reads the tree's owner and the secrets that are already in the estate, from an earlier run or from later edits. */
-async function readEstate(api: Api, { collections }: SaltBox): Promise<PlanInputs> {
+async function readEstate(api: Api, { collections }: SaltBoxData): Promise<SaltBoxPlanInputs> {
   const id = collections.find(({ parentId }) => parentId === '')?.id;
   const root = id ? await api.tryCall('GET /collections/:id', { params: { id } }) : undefined;
   const secretTimes = new Map<string, number>();
@@ -81,7 +92,7 @@ async function readEstate(api: Api, { collections }: SaltBox): Promise<PlanInput
   do {
     const page = await api.call('POST /pillars/search', { body: { limit: BigInt(LIMITS.pageRows), cursor } });
     for (const pillar of page.items)
-      if (pillar.is_secret) secretTimes.set(placeOf(pillar), Date.parse(pillar.updated_at));
+      if (pillar.is_secret) secretTimes.set(getPillarKey(pillar), Date.parse(pillar.updated_at));
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined);
   const hasSkipped = collections.some(({ matches }) => 'skipped' in matches);
@@ -100,16 +111,16 @@ async function readFleet(api: Api): Promise<Fleet> {
 /** Builds a plan and checks it with a dry run. If pillar-api refuses any records, plans again with those as misfits. */
 async function planWithDryRun(
   session: Session,
-  source: SaltBox,
-  inputs: PlanInputs,
-): Promise<{ plan: Plan; report: ImportReport }> {
+  source: SaltBoxData,
+  inputs: SaltBoxPlanInputs,
+): Promise<{ plan: SaltBoxPlan; report: ImportReport }> {
   const plan = planSaltBox(source, inputs);
   checkKey(plan, inputs.key);
-  checkSize(plan.entries);
+  assertWithinImportLimits(plan.entries);
   const report = await sendImport(session, plan.entries, { dry_run: 'true' });
   if (report.acceptable) return { plan, report };
   const refused = report.problems.map(({ line, code, detail }) => {
-    const { kind, id, name } = plan.entries[Number(line) - 1] as Entry;
+    const { kind, id, name } = plan.entries[Number(line) - 1] as ImportEntry;
     // A token with more permissions could adopt this record, so fail instead of leaving it out.
     if (code === 'forbidden') throw new ColonnadeError(code, `${kind} ${name}: ${detail}; adopt as an admin`);
     return { kind, id, name, why: detail };
@@ -122,11 +133,11 @@ async function planWithDryRun(
 }
 
 /** If no secret decrypts, the key is wrong. Say so instead of listing every secret. */
-function checkKey({ decrypted, findings }: Plan, key: KeyObject | undefined): void {
+function checkKey({ decrypted, findings }: SaltBoxPlan, key: KeyObject | undefined): void {
   const count = findings.filter(({ verdict }) => verdict === 'unreadable').length;
   if (count === 0 || decrypted > 0) return;
-  const summary = `the database has ${quantity(count, 'secret')}`;
-  throw refusal(
+  const summary = `the database has ${formatQuantity(count, 'secret')}`;
+  throw refusalError(
     key === undefined
       ? `${summary}: pass Salt.Box's pillars_kek_b64 with --key-file`
       : `${summary}, and none decrypts: --key-file must hold the pillars_kek_b64 of this Salt.Box`,
@@ -135,15 +146,15 @@ function checkKey({ decrypted, findings }: Plan, key: KeyObject | undefined): vo
 
 async function sendImport(
   session: Session,
-  entries: readonly Entry[],
-  query: Pick<Query<'POST /import'>, 'dry_run' | 'confirm'>,
+  entries: readonly ImportEntry[],
+  query: Pick<OperationQuery<'POST /import'>, 'dry_run' | 'confirm'>,
 ): Promise<ImportReport> {
   session.signal.throwIfAborted();
   try {
     // Replacing is safe: the plan includes an existing secret only if Salt.Box's version is newer.
-    return await upload(session, sourceOf(entries), { ...query, replace_secrets: 'true' });
+    return await uploadImport(session, toImportSource(entries), { ...query, replace_secrets: 'true' });
   } catch (error) {
     if (!(error instanceof ColonnadeError) || error.code !== 'too_large') throw error;
-    throw new ColonnadeError('too_large', `${error.message}. To split a database, ${IN_PARTS}`);
+    throw new ColonnadeError('too_large', `${error.message}. To split a database, ${SPLIT_DATABASE_ADVICE}`);
   }
 }

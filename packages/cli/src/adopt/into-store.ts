@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { ColonnadeError, decode, quantity } from '@colonnade/contracts';
+import { ColonnadeError, decode, formatQuantity } from '@colonnade/contracts';
 import {
   type AdoptFields,
   type AdoptionPlan,
@@ -10,19 +10,23 @@ import {
 } from '@colonnade/estate-store/adopt';
 import { fromPlain } from '@colonnade/value';
 import { z } from 'zod';
-import { EXIT, refuseFile, usageError } from '../errors.ts';
-import { readPlace } from '../host/store-place.ts';
+import { createFileErrorHandler, EXIT, usageError } from '../errors.ts';
+import { readStoreLocation } from '../host/store-place.ts';
 import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
-import type { AdoptChoices } from './options.ts';
+import type { AdoptCommandOptions } from './options.ts';
 
 /**
  * Implements `adopt --store`: turns the documents of a MongoDB collection into pillars of an estate on the same server.
  * @returns the exit code
  */
-export async function adoptIntoStore(session: Session, url: string, options: AdoptChoices): Promise<number> {
+export async function adoptIntoStore(
+  session: Session,
+  url: string,
+  options: AdoptCommandOptions,
+): Promise<number> {
   if (options.by === undefined) throw usageError('--store needs --by USER');
-  const location = await readPlace('store', url, options);
+  const location = await readStoreLocation('store', url, options);
   if (location.kind !== 'mongodb')
     throw usageError('--store must be mongodb://…, the server that holds the collection to adopt');
   const source = {
@@ -53,7 +57,7 @@ export async function adoptIntoStore(session: Session, url: string, options: Ado
 }
 
 function describeSaltBoxHint(count: number): string {
-  const summary = `${quantity(count, 'document is', 'documents are')} in Salt.Box's format, which --store cannot read`;
+  const summary = `${formatQuantity(count, 'document is', 'documents are')} in Salt.Box's format, which --store cannot read`;
   return `${summary}; use "colonnade adopt --from URL --key-file FILE"`;
 }
 
@@ -80,7 +84,7 @@ async function printPlan({ out, json }: Session, plan: AdoptionPlan): Promise<vo
 
 /** @throws ColonnadeError `misconfigured` | `bad_request` naming the field */
 async function readFields(file: string): Promise<Partial<AdoptFields>> {
-  const text = await readFile(file).catch(refuseFile(file));
+  const text = await readFile(file).catch(createFileErrorHandler(file));
   const names = Object.keys(SALT_BOX_FIELDS).map((name) => [name, z.string().optional()]);
   return decode(z.strictObject(Object.fromEntries(names)), text) as Partial<AdoptFields>;
 }

@@ -1,8 +1,8 @@
 import { type BulkRecord, ColonnadeError, decodeTree, LIMITS, zBulkRecord } from '@colonnade/contracts';
-import { orderedText, type Value } from '@colonnade/value';
+import { stringifyOrdered, type Value } from '@colonnade/value';
 
 /** Identifies a Salt.Box document so that the user can find it. `id` is its `_id`, or the name of a master. */
-export type Origin = { kind: BulkRecord['kind']; id: string; name: string };
+export type DocumentOrigin = { kind: BulkRecord['kind']; id: string; name: string };
 
 /**
  * Why a document is not imported.
@@ -11,33 +11,33 @@ export type Origin = { kind: BulkRecord['kind']; id: string; name: string };
  * - `misfit`: it blocks the adoption unless `--leave-out` is given.
  * - `unreadable`: it is a secret that does not decrypt, so nothing is adopted.
  */
-export type Verdict = 'unused' | 'kept' | 'misfit' | 'unreadable';
-export type Finding = Origin & { verdict: Verdict; why: string };
+export type OmissionVerdict = 'unused' | 'kept' | 'misfit' | 'unreadable';
+export type AdoptionFinding = DocumentOrigin & { verdict: OmissionVerdict; why: string };
 
 /** One line of the import, which may contain a plaintext secret. */
-export type Entry = Origin & { line: string };
+export type ImportEntry = DocumentOrigin & { line: string };
 
 /** Records whether each document is imported or left out, and why. */
-export type Ledger = {
-  entries: Entry[];
-  findings: Finding[];
+export type AdoptionLedger = {
+  entries: ImportEntry[];
+  findings: AdoptionFinding[];
   warnings: Set<string>;
   /** Adds the record to the import, unless it is a misfit. @returns whether it was added */
-  admit(origin: Origin, fields: Readonly<Record<string, Value>>): boolean;
-  omit(origin: Origin, verdict: Verdict, why: string): void;
+  admit(origin: DocumentOrigin, fields: Readonly<Record<string, Value>>): boolean;
+  omit(origin: DocumentOrigin, verdict: OmissionVerdict, why: string): void;
 };
 
 /** @param refused the records that pillar-api refused in a dry run */
-export function createLedger(refused: readonly (Origin & { why: string })[]): Ledger {
-  const toOriginKey = ({ kind, id }: Origin) => `${kind} ${id}`;
+export function createAdoptionLedger(refused: readonly (DocumentOrigin & { why: string })[]): AdoptionLedger {
+  const toOriginKey = ({ kind, id }: DocumentOrigin) => `${kind} ${id}`;
   const reasons = new Map(refused.map((refusal) => [toOriginKey(refusal), refusal.why]));
-  const ledger: Ledger = {
+  const ledger: AdoptionLedger = {
     entries: [],
     findings: [],
     warnings: new Set(),
     admit(origin, fields) {
       const record = { kind: origin.kind, ...fields };
-      const line = orderedText(record);
+      const line = stringifyOrdered(record);
       const reason = reasons.get(toOriginKey(origin)) ?? findRecordError(record, line);
       if (reason === undefined) ledger.entries.push({ ...origin, line });
       else ledger.omit(origin, 'misfit', reason);

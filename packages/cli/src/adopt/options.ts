@@ -28,4 +28,4 @@ export const ADOPT_OPTIONS = {
   },
 } as const;
 
-export type AdoptChoices = Options<typeof ADOPT_OPTIONS>;
+export type AdoptCommandOptions = Options<typeof ADOPT_OPTIONS>;

@@ -1,30 +1,36 @@
 import type { KeyObject } from 'node:crypto';
-import { hasEncMarker, hasNestedEncMarker, MERGE_OPTIONS, minionEnv, parseEnv } from '@colonnade/contracts';
-import type { SaltBox, SaltBoxPillar } from '@colonnade/estate-store/salt-box';
-import { claimsToDefine } from '@colonnade/policies';
+import {
+  hasEncMarker,
+  hasNestedEncMarker,
+  MERGE_OPTIONS_PILLAR,
+  minionEnv,
+  parseEnv,
+} from '@colonnade/contracts';
+import type { SaltBoxData, SaltBoxPillar } from '@colonnade/estate-store/salt-box';
+import { looksLikeDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
-import type { Member, Tree } from './fleet.ts';
-import type { Finding, Ledger } from './ledger.ts';
-import { openPillar } from './secrets.ts';
+import type { AdoptedMinion, AdoptedTree } from './fleet.ts';
+import type { AdoptionFinding, AdoptionLedger } from './ledger.ts';
+import { decryptSaltBoxPillar } from './secrets.ts';
 
 /** The adopted records that pillars can be assigned to. */
-export type Targets = {
-  tree: Tree;
+export type AdoptedTargets = {
+  tree: AdoptedTree;
   owner: string | undefined;
-  members: ReadonlyMap<string, Member>;
+  members: ReadonlyMap<string, AdoptedMinion>;
   templates: ReadonlySet<string>;
   tasks: ReadonlySet<string>;
 };
 
-/** The time in milliseconds at which each secret in the estate last changed, keyed by `placeOf`. */
+/** The time in milliseconds at which each secret in the estate last changed, keyed by `getPillarKey`. */
 export type SecretTimes = ReadonlyMap<string, number>;
 
 const WRONG_ENV = 'its pillarenv does not match its tgt_type';
 
-type Omission = Pick<Finding, 'verdict' | 'why'>;
+type Omission = Pick<AdoptionFinding, 'verdict' | 'why'>;
 type Target = { fields: Record<string, string> } | Omission;
 
-export function placeOf({ pillarenv, name }: { pillarenv: string; name: string }): string {
+export function getPillarKey({ pillarenv, name }: { pillarenv: string; name: string }): string {
   return `${pillarenv} ${name}`;
 }
 
@@ -32,7 +38,7 @@ export function placeOf({ pillarenv, name }: { pillarenv: string; name: string }
  * Finds the user who appears most often in the `pillarenv` of collection pillars. In a tie, the user who wrote first
  * wins.
  */
-export function findMainAuthor({ pillars, collections }: SaltBox): string | undefined {
+export function findMainAuthor({ pillars, collections }: SaltBoxData): string | undefined {
   const ids = new Set(collections.map(({ id }) => id));
   const authors = pillars.flatMap(({ pillarenv }) => {
     const env = parseEnv(pillarenv);
@@ -44,24 +50,24 @@ export function findMainAuthor({ pillars, collections }: SaltBox): string | unde
 
 /** @returns the number of secrets decrypted, and the pillar names in each collection */
 export function planPillars(
-  ledger: Ledger,
-  source: SaltBox,
-  targets: Targets,
+  ledger: AdoptionLedger,
+  source: SaltBoxData,
+  targets: AdoptedTargets,
   { key, secretTimes }: { key: KeyObject | undefined; secretTimes: SecretTimes },
 ): { decrypted: number; names: ReadonlyMap<string, readonly string[]> } {
   const findTarget = createTargetFinder(source, targets);
   const byAge = source.pillars.toSorted((a, b) => a.createdMs - b.createdMs);
-  const newest = new Map(byAge.map((pillar) => [placeOf(pillar), pillar]));
+  const newest = new Map(byAge.map((pillar) => [getPillarKey(pillar), pillar]));
   const names = new Map([...targets.tree.keys()].map((id) => [id, [] as string[]]));
   let decrypted = 0;
 
   const convertPillar = (pillar: SaltBoxPillar): { fields: Record<string, Value> } | Omission => {
     const { name, modifiedMs } = pillar;
-    if (newest.get(placeOf(pillar)) !== pillar)
+    if (newest.get(getPillarKey(pillar)) !== pillar)
       return omitAsUnused('a newer pillar has the same name and pillarenv');
     const target = findTarget(pillar);
     if ('why' in target) return target;
-    const decryption = openPillar(pillar, key);
+    const decryption = decryptSaltBoxPillar(pillar, key);
     if ('why' in decryption) return decryption;
     const { value, wasEncrypted } = decryption;
     if (wasEncrypted) decrypted += 1;
@@ -69,7 +75,7 @@ export function planPillars(
     if (reservedUse !== undefined) return omitAsMisfit(reservedUse);
     names.get(target.fields.collection_id ?? '')?.push(name);
     const isSecret = pillar.isSecret || wasEncrypted;
-    const secretMs = secretTimes.get(placeOf(pillar));
+    const secretMs = secretTimes.get(getPillarKey(pillar));
     if (secretMs !== undefined && modifiedMs <= secretMs)
       return { verdict: 'kept', why: 'unchanged in Salt.Box since it was last written here' };
     // With `replace_secrets`, the import would let a plain value replace secret fields.
@@ -82,7 +88,7 @@ export function planPillars(
   };
 
   for (const pillar of source.pillars) {
-    const origin = { kind: 'pillar', id: pillar.id, name: placeOf(pillar) } as const;
+    const origin = { kind: 'pillar', id: pillar.id, name: getPillarKey(pillar) } as const;
     const result = convertPillar(pillar);
     if ('why' in result) ledger.omit(origin, result.verdict, result.why);
     else ledger.admit(origin, { tgt_type: pillar.tgtType, ...result.fields });
@@ -97,15 +103,15 @@ const omitAsMisfit = (why: string): Omission => ({ verdict: 'misfit', why });
 function findReservedUse(name: string, value: Value): string | undefined {
   if (hasEncMarker(value) || hasNestedEncMarker(value))
     return 'its value has a key "$enc", which Colonnade reserves for encrypted values';
-  if (name === MERGE_OPTIONS) return 'Colonnade would read it as merge options';
-  return claimsToDefine(name, value) ? 'Colonnade would read it as a policy definition' : undefined;
+  if (name === MERGE_OPTIONS_PILLAR) return 'Colonnade would read it as merge options';
+  return looksLikeDefinition(name, value) ? 'Colonnade would read it as a policy definition' : undefined;
 }
 
 /**
  * Finds targets by `pillarenv` alone, as Salt.Box does when it merges. A minion pillar's `tgt_id` may belong to an
  * earlier registration.
  */
-function createTargetFinder(source: SaltBox, targets: Targets): (pillar: SaltBoxPillar) => Target {
+function createTargetFinder(source: SaltBoxData, targets: AdoptedTargets): (pillar: SaltBoxPillar) => Target {
   const toMinionEnv = ({ name, master }: { name: string; master: string }) => minionEnv(name, master);
   const registered = new Set(source.minions.map(toMinionEnv));
   const adopted = new Set(Array.from(targets.members.values(), toMinionEnv));

@@ -2,14 +2,15 @@ import assert from 'node:assert/strict';
 import { createSecretKey } from 'node:crypto';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import type { SaltBox, SaltBoxPillar } from '@colonnade/estate-store/salt-box';
-import { encrypt, fixedKeys, sealValue } from '@colonnade/keyring';
+import type { SaltBoxData, SaltBoxPillar } from '@colonnade/estate-store/salt-box';
+import { createFixedKeys, encrypt, sealValue } from '@colonnade/keyring';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
-import { checkSize, findObstacle, type Plan, planSaltBox } from './plan.ts';
-import { pillarSchemaOf } from './template-schema.ts';
+import { assertWithinImportLimits, findAdoptionObstacle, planSaltBox, type SaltBoxPlan } from './plan.ts';
+import { extractPillarSchema } from './template-schema.ts';
 
 const key = createSecretKey(Buffer.alloc(32, 1));
-const seal = (aad: string, value: Value) => fromPlain(sealValue(fixedKeys({ kid: 'k', key }), aad, value));
+const seal = (aad: string, value: Value) =>
+  fromPlain(sealValue(createFixedKeys({ kid: 'k', key }), aad, value));
 
 const buildCollection = (id: string, parentId: string, ...minions: string[]) => {
   return { id, title: id.toUpperCase(), parentId, matches: { minions: new Set(minions) } };
@@ -33,7 +34,7 @@ const buildPillar = (
 const buildTask = (id: string, status: string, minions = ['1'], templateId = '') => {
   return { id, status, minions, templateId, hasEnded: status === 'finished' };
 };
-const buildSaltBox = (overrides: Partial<SaltBox>): SaltBox => ({
+const buildSaltBox = (overrides: Partial<SaltBoxData>): SaltBoxData => ({
   masters: [{ name: 'm', status: 'accepted' }],
   minions: ['1', '2'].map((id) => ({ id, master: 'm', name: `web-${id}` })),
   collections: [buildCollection('root', '', '1', '2')],
@@ -43,9 +44,9 @@ const buildSaltBox = (overrides: Partial<SaltBox>): SaltBox => ({
   ...overrides,
 });
 
-const listRecords = ({ entries }: Plan, kind: string) =>
+const listRecords = ({ entries }: SaltBoxPlan, kind: string) =>
   entries.filter((entry) => entry.kind === kind).map(({ line }) => JSON.parse(line));
-const listVerdicts = ({ findings }: Plan) => findings.map(({ id, verdict }) => `${id} ${verdict}`);
+const listVerdicts = ({ findings }: SaltBoxPlan) => findings.map(({ id, verdict }) => `${id} ${verdict}`);
 
 test('a minion joins the deepest collections whose whole branch matches, older branches first', () => {
   const collections = [
@@ -145,7 +146,7 @@ test('skips older duplicates and the pillars of deleted minions and ended tasks 
   const plan = planSaltBox(buildSaltBox({ pillars, tasks: [buildTask('over', 'finished')] }));
   assert.deepEqual(listVerdicts(plan), ['old unused', 'b unused', 'c unused', 'd unused']);
   assert.equal(listRecords(plan, 'pillar')[0].value, 2);
-  assert.equal(findObstacle(plan, false), undefined);
+  assert.equal(findAdoptionObstacle(plan, false), undefined);
 });
 
 test('skipping anything else requires --leave-out', () => {
@@ -183,10 +184,10 @@ test('skipping anything else requires --leave-out', () => {
     ...invalidPillars.map(({ id }) => `${id} misfit`),
   ];
   assert.deepEqual(listVerdicts(plan), expected);
-  assert.match(findObstacle(plan, false) ?? '', /--leave-out/u);
-  assert.equal(findObstacle(plan, true), undefined);
+  assert.match(findAdoptionObstacle(plan, false) ?? '', /--leave-out/u);
+  assert.equal(findAdoptionObstacle(plan, true), undefined);
   assert.match(
-    findObstacle(planSaltBox({ ...source, pillars: invalidPillars }, { key }), true) ?? '',
+    findAdoptionObstacle(planSaltBox({ ...source, pillars: invalidPillars }, { key }), true) ?? '',
     /no pillar/u,
   );
 });
@@ -221,7 +222,7 @@ test('marked or encrypted values stay secret, and one that does not decrypt stop
     'a,b,c',
   );
   assert.deepEqual(listVerdicts(plan), ['renamed unreadable']);
-  assert.match(findObstacle(plan, true) ?? '', /1 secret does not decrypt/u);
+  assert.match(findAdoptionObstacle(plan, true) ?? '', /1 secret does not decrypt/u);
 });
 
 test('a secret in the estate is replaced only by a newer secret', () => {
@@ -257,13 +258,19 @@ test('a secret that decrypts to a non-JSON value is a misfit, not a key error', 
 
 test('refuses a plan that is too large for one import before sending anything', () => {
   const entry = { kind: 'pillar', id: '', name: '', line: '{}' } as const;
-  checkSize(Array(LIMITS.importRecords).fill(entry));
-  assert.throws(() => checkSize(Array(LIMITS.importRecords + 1).fill(entry)), /100001 records.*a copy/u);
-  assert.throws(() => checkSize(Array(1025).fill({ ...entry, line: 'x'.repeat(2 ** 19) })), /a copy/u);
+  assertWithinImportLimits(Array(LIMITS.importRecords).fill(entry));
+  assert.throws(
+    () => assertWithinImportLimits(Array(LIMITS.importRecords + 1).fill(entry)),
+    /100001 records.*a copy/u,
+  );
+  assert.throws(
+    () => assertWithinImportLimits(Array(1025).fill({ ...entry, line: 'x'.repeat(2 ** 19) })),
+    /a copy/u,
+  );
 });
 
 test('a template gets the pillar part of its schema, with the definitions that part uses', () => {
-  const extractSchema = (schema: object) => toPlain(pillarSchemaOf(fromPlain(schema)));
+  const extractSchema = (schema: object) => toPlain(extractPillarSchema(fromPlain(schema)));
   const ref = (name: string) => ({ $ref: `#/definitions/${name}` });
   const used = { 'a b': { items: ref('a%20b'), not: ref('c') }, c: { type: 'null' } };
   const pillar = { properties: { list: ref('a%20b') } };

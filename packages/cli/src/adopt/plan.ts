@@ -1,15 +1,21 @@
 import type { KeyObject } from 'node:crypto';
-import { ColonnadeError, LIMITS, quantity } from '@colonnade/contracts';
-import type { SaltBox } from '@colonnade/estate-store/salt-box';
-import { type Fleet, planMinions, planTree, warnOfOrderConflicts } from './fleet.ts';
-import { createLedger, type Entry, type Finding, type Origin, type Verdict } from './ledger.ts';
+import { ColonnadeError, formatQuantity, LIMITS } from '@colonnade/contracts';
+import type { SaltBoxData } from '@colonnade/estate-store/salt-box';
+import { type Fleet, planCollectionTree, planMinions, warnAboutOrderConflicts } from './fleet.ts';
+import {
+  type AdoptionFinding,
+  createAdoptionLedger,
+  type DocumentOrigin,
+  type ImportEntry,
+  type OmissionVerdict,
+} from './ledger.ts';
 import { findMainAuthor, planPillars, type SecretTimes } from './pillars.ts';
 import { planTasks, planTemplates } from './tasks.ts';
 
-export type Plan = {
+export type SaltBoxPlan = {
   /** The records to import, each listed after the records that it refers to. */
-  entries: readonly Entry[];
-  findings: readonly Finding[];
+  entries: readonly ImportEntry[];
+  findings: readonly AdoptionFinding[];
   warnings: readonly string[];
   /** The owner of the collection tree, or undefined for the caller. */
   owner: string | undefined;
@@ -17,7 +23,7 @@ export type Plan = {
   decrypted: number;
 };
 
-export type PlanInputs = {
+export type SaltBoxPlanInputs = {
   key?: KeyObject | undefined;
   /** The owner of the tree, if an earlier run created it. */
   owner?: string | undefined;
@@ -25,46 +31,49 @@ export type PlanInputs = {
   /** Needed only if a collection's query is skipped. */
   fleet?: Fleet | undefined;
   /** The records that pillar-api refused in a dry run. Anything that depends on them is left out too. */
-  refused?: readonly (Origin & { why: string })[];
+  refused?: readonly (DocumentOrigin & { why: string })[];
 };
 
-export const IN_PARTS =
+export const SPLIT_DATABASE_ADVICE =
   'adopt a copy of the database that contains some of the pillars, then a copy with the rest';
 
 /** Converts a Salt.Box database into import records, and reports what is left out. */
-export function planSaltBox(source: SaltBox, inputs: PlanInputs = {}): Plan {
+export function planSaltBox(source: SaltBoxData, inputs: SaltBoxPlanInputs = {}): SaltBoxPlan {
   const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = inputs;
-  const ledger = createLedger(refused);
-  const tree = planTree(ledger, source, owner);
+  const ledger = createAdoptionLedger(refused);
+  const tree = planCollectionTree(ledger, source, owner);
   const members = planMinions(ledger, source, tree, inputs.fleet);
   const templates = planTemplates(ledger, source);
   const tasks = planTasks(ledger, source, templates, members);
   const targets = { tree, owner, members, templates, tasks };
   const { decrypted, names } = planPillars(ledger, source, targets, { key, secretTimes });
-  warnOfOrderConflicts(ledger, tree, members.values(), names);
+  warnAboutOrderConflicts(ledger, tree, members.values(), names);
   const { entries, findings, warnings } = ledger;
   return { entries, findings, warnings: [...warnings], owner, decrypted };
 }
 
 /** @throws ColonnadeError `too_large` if the entries don't fit in one import */
-export function checkSize(entries: readonly Entry[]): void {
+export function assertWithinImportLimits(entries: readonly ImportEntry[]): void {
   const bytes = entries.reduce((sum, { line }) => sum + Buffer.byteLength(line) + 1, 0);
   if (entries.length <= LIMITS.importRecords && bytes <= LIMITS.importBytes) return;
   const sizeText = `the database has ${entries.length} records totaling ${bytes} bytes`;
   const limitText = `an import is limited to ${LIMITS.importRecords} records and ${LIMITS.importBytes} bytes`;
-  throw new ColonnadeError('too_large', `${sizeText}, and ${limitText}: ${IN_PARTS}`);
+  throw new ColonnadeError('too_large', `${sizeText}, and ${limitText}: ${SPLIT_DATABASE_ADVICE}`);
 }
 
 /** Explains why the plan can't be applied and what to do, or returns undefined if it can be applied. */
-export function findObstacle({ entries, findings }: Plan, leaveOut: boolean): string | undefined {
-  const count = (expected: Verdict) => findings.filter(({ verdict }) => verdict === expected).length;
+export function findAdoptionObstacle(
+  { entries, findings }: SaltBoxPlan,
+  leaveOut: boolean,
+): string | undefined {
+  const count = (expected: OmissionVerdict) => findings.filter(({ verdict }) => verdict === expected).length;
   if (count('unreadable') > 0) {
-    const subject = quantity(count('unreadable'), 'secret does', 'secrets do');
+    const subject = formatQuantity(count('unreadable'), 'secret does', 'secrets do');
     return `${subject} not decrypt; delete each in Salt.Box, or create it again`;
   }
   if (count('kept') === 0 && !entries.some(({ kind }) => kind === 'pillar'))
     return 'the database has no pillar that can be adopted';
   if (count('misfit') === 0 || leaveOut) return undefined;
-  const subject = quantity(count('misfit'), 'document does', 'documents do');
+  const subject = formatQuantity(count('misfit'), 'document does', 'documents do');
   return `${subject} not fit; correct each in Salt.Box, or add --leave-out`;
 }

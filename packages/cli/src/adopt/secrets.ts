@@ -1,20 +1,20 @@
 import type { KeyObject } from 'node:crypto';
 import { ColonnadeError, ENC_MARKER } from '@colonnade/contracts';
 import type { SaltBoxPillar } from '@colonnade/estate-store/salt-box';
-import { fixedKeys, openValue, UnstorableValue } from '@colonnade/keyring';
+import { createFixedKeys, openValue, UnstorableValue } from '@colonnade/keyring';
 import { isMapping, type Value } from '@colonnade/value';
-import type { Finding } from './ledger.ts';
+import type { AdoptionFinding } from './ledger.ts';
 
 /** Some versions of Salt.Box add a prefix to the AAD but still call the format version 1. */
 const AAD_PREFIXES = ['', 'pillars:'];
 
-type DecryptResult = { value: Value; wasEncrypted: boolean } | Pick<Finding, 'verdict' | 'why'>;
+type DecryptResult = { value: Value; wasEncrypted: boolean } | Pick<AdoptionFinding, 'verdict' | 'why'>;
 
 /**
  * Returns the value that Salt.Box gives to minions. Salt.Box decrypts anything that looks encrypted, regardless of
  * `is_secret`.
  */
-export function openPillar(pillar: SaltBoxPillar, key: KeyObject | undefined): DecryptResult {
+export function decryptSaltBoxPillar(pillar: SaltBoxPillar, key: KeyObject | undefined): DecryptResult {
   const { tgtType, tgtId, pillarenv, name, value } = pillar;
   if (value === undefined)
     return { verdict: 'misfit', why: 'its value has a type that JSON does not support' };
@@ -22,7 +22,7 @@ export function openPillar(pillar: SaltBoxPillar, key: KeyObject | undefined): D
   if (!isMapping(envelope)) return { value, wasEncrypted: false };
   if (key === undefined) return { verdict: 'unreadable', why: 'it is encrypted: add --key-file' };
   // Salt.Box has only one key, so the key ID matters only as part of the AAD.
-  const keys = fixedKeys({ kid: typeof envelope.kid === 'string' ? envelope.kid : '', key });
+  const keys = createFixedKeys({ kid: typeof envelope.kid === 'string' ? envelope.kid : '', key });
   for (const prefix of AAD_PREFIXES) {
     try {
       const aad = `${prefix}${tgtType}:${tgtId}:${pillarenv}:${name}`;

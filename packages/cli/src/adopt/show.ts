@@ -1,11 +1,11 @@
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import type { ImportSource } from '../host/record-file.ts';
-import { showReport } from '../resources/import.ts';
+import { showImportReport } from '../resources/import.ts';
 import type { Session } from '../session.ts';
-import type { Entry, Finding, Verdict } from './ledger.ts';
-import type { Plan } from './plan.ts';
+import type { AdoptionFinding, ImportEntry, OmissionVerdict } from './ledger.ts';
+import type { SaltBoxPlan } from './plan.ts';
 
-const LABELS: Readonly<Record<Verdict, string>> = {
+const LABELS: Readonly<Record<OmissionVerdict, string>> = {
   unused: 'left out',
   kept: 'not replaced',
   misfit: 'does not fit',
@@ -18,7 +18,7 @@ const LABELS: Readonly<Record<Verdict, string>> = {
 const MAX_LISTED_PER_REASON = 20;
 
 /** Presents the records as an import file that exists only in memory. */
-export function sourceOf(entries: readonly Entry[]): ImportSource {
+export function toImportSource(entries: readonly ImportEntry[]): ImportSource {
   async function* lines() {
     for (const { line } of entries) yield Buffer.from(`${line}\n`);
   }
@@ -26,18 +26,18 @@ export function sourceOf(entries: readonly Entry[]): ImportSource {
 }
 
 /** Shows what the import changes, what it leaves out, and how Colonnade will behave differently from Salt.Box. */
-export async function showAdoption(
+export async function printAdoption(
   session: Session,
-  { entries, findings, warnings, owner }: Plan,
-  report: Answer<'POST /import'>,
+  { entries, findings, warnings, owner }: SaltBoxPlan,
+  report: OperationResponse<'POST /import'>,
 ): Promise<void> {
   const { out } = session;
   if (session.json)
     return await out.json({ import: report, left_out: [...findings], warnings: [...warnings] });
-  if (entries.length > 0) await showReport(session, report, sourceOf(entries));
+  if (entries.length > 0) await showImportReport(session, report, toImportSource(entries));
   for (const line of describeFindings(findings)) out.note(line);
   for (const warning of warnings) out.note(`warning: ${warning}`);
-  const hasKind = (expected: Entry['kind']) => entries.some(({ kind }) => kind === expected);
+  const hasKind = (expected: ImportEntry['kind']) => entries.some(({ kind }) => kind === expected);
   if (report.counts.masters.created > 0)
     out.note(
       'new masters get no token or Redis user: create a token with "colonnade master token create", or run "colonnade master create" before adopting to get both',
@@ -57,7 +57,7 @@ export async function showAdoption(
   if (hasKind('task')) out.note('adopted tasks stay active until you end them with "colonnade task state"');
 }
 
-function* describeFindings(findings: readonly Finding[]): Generator<string> {
+function* describeFindings(findings: readonly AdoptionFinding[]): Generator<string> {
   for (const [verdict, label] of Object.entries(LABELS)) {
     const verdictFindings = findings.filter((finding) => finding.verdict === verdict);
     const limit = verdict === 'unused' ? MAX_LISTED_PER_REASON : Number.POSITIVE_INFINITY;

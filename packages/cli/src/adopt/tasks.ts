@@ -1,7 +1,7 @@
-import type { SaltBox } from '@colonnade/estate-store/salt-box';
-import type { Member } from './fleet.ts';
-import type { Ledger } from './ledger.ts';
-import { ANY_PILLARS, pillarSchemaOf } from './template-schema.ts';
+import type { SaltBoxData } from '@colonnade/estate-store/salt-box';
+import type { AdoptedMinion } from './fleet.ts';
+import type { AdoptionLedger } from './ledger.ts';
+import { ANY_PILLARS_SCHEMA, extractPillarSchema } from './template-schema.ts';
 
 /**
  * `wait_minions` maps to `running` because a waiting task may already have run, and Colonnade tasks cannot return to
@@ -17,23 +17,23 @@ const STATES: ReadonlyMap<string, string> = new Map([
 const PLACEHOLDER_TEMPLATE = { id: 'salt-box', name: 'Tasks of Salt.Box without a template' };
 
 /** @returns the IDs of the adopted templates */
-export function planTemplates(ledger: Ledger, { templates }: SaltBox): ReadonlySet<string> {
+export function planTemplates(ledger: AdoptionLedger, { templates }: SaltBoxData): ReadonlySet<string> {
   const adopted = new Set<string>();
   for (const { id, title: name, schema } of templates) {
     const origin = { kind: 'template', id, name } as const;
     if (schema === undefined)
       ledger.omit(origin, 'misfit', 'its schema has a type that JSON does not support');
-    else if (ledger.admit(origin, { id, name, schema: pillarSchemaOf(schema) })) adopted.add(id);
+    else if (ledger.admit(origin, { id, name, schema: extractPillarSchema(schema) })) adopted.add(id);
   }
   return adopted;
 }
 
 /** @returns the IDs of the adopted tasks */
 export function planTasks(
-  ledger: Ledger,
-  { tasks }: SaltBox,
+  ledger: AdoptionLedger,
+  { tasks }: SaltBoxData,
   templates: ReadonlySet<string>,
-  members: ReadonlyMap<string, Member>,
+  members: ReadonlyMap<string, AdoptedMinion>,
 ): ReadonlySet<string> {
   const adopted = new Set<string>();
   let hasPlaceholder = false;
@@ -53,7 +53,7 @@ export function planTasks(
     if (tplId === PLACEHOLDER_TEMPLATE.id && !hasPlaceholder) {
       ledger.admit(
         { kind: 'template', ...PLACEHOLDER_TEMPLATE },
-        { ...PLACEHOLDER_TEMPLATE, schema: ANY_PILLARS },
+        { ...PLACEHOLDER_TEMPLATE, schema: ANY_PILLARS_SCHEMA },
       );
       hasPlaceholder = true;
     }

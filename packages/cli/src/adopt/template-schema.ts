@@ -1,24 +1,24 @@
 import { unescape as unescapeUri } from 'node:querystring';
-import { entriesOf, isMapping, objectOf, type Value, type ValueObject } from '@colonnade/value';
+import { isMapping, orderedEntries, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 
 const PILLAR_SCHEMA_PATH = ['properties', 'kwargs', 'properties', 'pillar'];
 const DEFINITION_REF = /^#\/(definitions|\$defs)\/([^/]+)/u;
 
 /** A template schema that accepts any pillars. */
-export const ANY_PILLARS = { type: 'object' };
+export const ANY_PILLARS_SCHEMA = { type: 'object' };
 
 /**
  * Extracts the part of a Salt.Box schema that describes the pillars, with the definitions that it uses. Drops
  * `$schema`, because pillar-api refuses draft 4.
  */
-export function pillarSchemaOf(rootSchema: Value): Value {
+export function extractPillarSchema(rootSchema: Value): Value {
   const pillarSchema = PILLAR_SCHEMA_PATH.reduce<Value | undefined>(
     (node, key) => resolveRef(rootSchema, getMember(node, key)),
     resolveRef(rootSchema, rootSchema),
   );
-  if (pillarSchema === undefined || !isMapping(pillarSchema)) return ANY_PILLARS;
-  const entries = entriesOf(pillarSchema).filter(([key]) => key !== '$schema');
-  return objectOf([...entries, ...Object.entries(findDefinitions(rootSchema, pillarSchema))]);
+  if (pillarSchema === undefined || !isMapping(pillarSchema)) return ANY_PILLARS_SCHEMA;
+  const entries = orderedEntries(pillarSchema).filter(([key]) => key !== '$schema');
+  return toOrderedObject([...entries, ...Object.entries(findDefinitions(rootSchema, pillarSchema))]);
 }
 
 function getMember(value: Value | undefined, key: string): Value | undefined {
@@ -59,8 +59,8 @@ function findDefinitions(rootSchema: Value, pillarSchema: Value): Record<string,
       getMember(definitions[group], decodePointerSegment(segment)) !== undefined
     )
       return;
-    definitions[group] = objectOf([
-      ...entriesOf(definitions[group] ?? {}),
+    definitions[group] = toOrderedObject([
+      ...orderedEntries(definitions[group] ?? {}),
       [decodePointerSegment(segment), definition],
     ]);
     visit(definition);

@@ -1,22 +1,25 @@
-import type { Answer, Item } from '@colonnade/api-client';
-import { quantity } from '@colonnade/contracts';
-import { type Description, plainText } from '../terminal/description.ts';
-import { timeText } from '../terminal/times.ts';
+import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
+import { formatQuantity } from '@colonnade/contracts';
+import { formatPlainText, type RecordDescription } from '../terminal/description.ts';
+import { formatTime } from '../terminal/times.ts';
 
-export type Grants = Pick<Item<'GET /tokens'>, 'roles' | 'scoped_roles' | 'inventories_of'>;
+export type Grants = Pick<ResponseItem<'GET /tokens'>, 'roles' | 'scoped_roles' | 'inventories_of'>;
 
 /** Returns a phrase such as `viewer, editor (collections: web)`. */
-export function rolesText({ roles, scoped_roles, inventories_of: master }: Grants): string {
+export function formatRoles({ roles, scoped_roles, inventories_of: master }: Grants): string {
   if (master !== undefined) return `sender of ${master}'s inventories`;
-  return plainText([...roles, ...scoped_roles.map(({ role, ...scope }) => `${role} (${plainText(scope)})`)]);
+  return formatPlainText([
+    ...roles,
+    ...scoped_roles.map(({ role, ...scope }) => `${role} (${formatPlainText(scope)})`),
+  ]);
 }
 
-export function describeCaller(caller: Answer<'GET /whoami'>): Description {
+export function describeCaller(caller: OperationResponse<'GET /whoami'>): RecordDescription {
   const { sub, identity, made_by, token_id, permissions } = caller;
   return {
     fields: {
       user: sub,
-      roles: rolesText(caller),
+      roles: formatRoles(caller),
       identity,
       'token ID': token_id ?? undefined,
       'created by': made_by,
@@ -25,10 +28,15 @@ export function describeCaller(caller: Answer<'GET /whoami'>): Description {
   };
 }
 
-export function describeRewrap({ state, kid, left, run }: Answer<'GET /keys/:name/rewrap'>): Description {
+export function describeRewrap({
+  state,
+  kid,
+  left,
+  run,
+}: OperationResponse<'GET /keys/:name/rewrap'>): RecordDescription {
   const progress =
     left > 0
-      ? `${quantity(Number(left), 'secret')} left to move to ${kid}`
+      ? `${formatQuantity(Number(left), 'secret')} left to move to ${kid}`
       : `Every secret is encrypted with ${kid}`;
   const sentences = [
     state === 'running'
@@ -44,8 +52,8 @@ export function describeRewrap({ state, kid, left, run }: Answer<'GET /keys/:nam
     fields: {
       rewrapped,
       failed: failed || undefined,
-      started: timeText(started_at, by),
-      finished: timeText(finished_at),
+      started: formatTime(started_at, by),
+      finished: formatTime(finished_at),
     },
   };
 }

@@ -1,16 +1,16 @@
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
-import { type Description, ifAny } from '../terminal/description.ts';
-import { timeText } from '../terminal/times.ts';
+import { type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import { formatTime } from '../terminal/times.ts';
 
-export function describeCollection(collection: Answer<'GET /collections/:id'>): Description {
+export function describeCollection(collection: OperationResponse<'GET /collections/:id'>): RecordDescription {
   const { id, name, ancestors, owner, pillarenv, rule, pillars, pillars_more: hasMore } = collection;
   const names = pillars.map((pillar) => (pillar.is_secret ? `${pillar.name} (secret)` : pillar.name));
   return {
     fields: {
       collection: id,
       name: name === id ? undefined : name,
-      ancestors: ifAny(ancestors.map((ancestor) => ancestor.id))?.join(' / '),
+      ancestors: undefinedIfEmpty(ancestors.map((ancestor) => ancestor.id))?.join(' / '),
       owner,
       pillarenv,
       pillars: hasMore ? [...names, 'and more'] : names,
@@ -19,7 +19,7 @@ export function describeCollection(collection: Answer<'GET /collections/:id'>): 
   };
 }
 
-export function describeMaster(master: Answer<'GET /masters/:id'>): Description {
+export function describeMaster(master: OperationResponse<'GET /masters/:id'>): RecordDescription {
   const tokens = master.credentials?.map(({ id, kind, expires_at, last_used_at }) => ({
     TOKEN: id,
     KIND: kind,
@@ -38,7 +38,9 @@ export function describeMaster(master: Answer<'GET /masters/:id'>): Description 
   };
 }
 
-export function describeMinion(minion: Answer<'GET /masters/:master/minions/:id'>): Description {
+export function describeMinion(
+  minion: OperationResponse<'GET /masters/:master/minions/:id'>,
+): RecordDescription {
   return {
     fields: {
       minion: minion.id,
@@ -48,25 +50,25 @@ export function describeMinion(minion: Answer<'GET /masters/:master/minions/:id'
       'rejected by generation': minion.rejected_by_generation,
       master: minion.master,
       collections: minion.collections,
-      'by rule': ifAny(minion.rule_collections),
+      'by rule': undefinedIfEmpty(minion.rule_collections),
       'registered by': minion.registered_by,
-      'last request': timeText(minion.last_request_at),
-      'last served': timeText(minion.last_served_at),
+      'last request': formatTime(minion.last_request_at),
+      'last served': formatTime(minion.last_served_at),
       pillarenv: minion.last_pillarenv,
-      'unseen since': timeText(minion.unseen_since),
-      'key gone': timeText(minion.key_gone_since),
-      'key changed': timeText(minion.key_changed_at),
-      'master went silent': timeText(minion.master_silent_since),
+      'unseen since': formatTime(minion.unseen_since),
+      'key gone': formatTime(minion.key_gone_since),
+      'key changed': formatTime(minion.key_changed_at),
+      'master went silent': formatTime(minion.master_silent_since),
     },
   };
 }
 
 export function describeInventory(
-  inventory: Answer<'GET /masters/:master/minions/:id/inventory'>,
-): Description {
+  inventory: OperationResponse<'GET /masters/:master/minions/:id/inventory'>,
+): RecordDescription {
   const { minion_id, state, master, received_at, received_by, facts } = inventory;
   return {
-    fields: { minion: minion_id, state, master, received: timeText(received_at, received_by) },
+    fields: { minion: minion_id, state, master, received: formatTime(received_at, received_by) },
     blocks: { facts: valueToYaml(facts) },
   };
 }

@@ -1,9 +1,9 @@
-import type { Answer } from '@colonnade/api-client';
-import { quantity } from '@colonnade/contracts';
-import { type Description, ifAny } from '../terminal/description.ts';
-import { ageText, timeText } from '../terminal/times.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { formatQuantity } from '@colonnade/contracts';
+import { type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import { formatAge, formatTime } from '../terminal/times.ts';
 
-export function describeGeneration(generation: Answer<'GET /generations/:id'>): Description {
+export function describeGeneration(generation: OperationResponse<'GET /generations/:id'>): RecordDescription {
   const {
     id,
     status,
@@ -21,12 +21,14 @@ export function describeGeneration(generation: Answer<'GET /generations/:id'>): 
       generation: id,
       status,
       reason,
-      ended: timeText(generation.ended_at),
-      causes: ifAny(generation.causes),
-      updated: `${quantity(Number(generation.updated_count), 'minion')}${names}`,
+      ended: formatTime(generation.ended_at),
+      causes: undefinedIfEmpty(generation.causes),
+      updated: `${formatQuantity(Number(generation.updated_count), 'minion')}${names}`,
       refresh: generation.refresh,
       failed:
-        failed_count > 0 ? `${quantity(Number(failed_count), 'minion')}, not told to refresh` : undefined,
+        failed_count > 0
+          ? `${formatQuantity(Number(failed_count), 'minion')}, not told to refresh`
+          : undefined,
       'not shown': omittedCount > 0 ? `${omittedCount} more, included in the counts` : undefined,
     },
     tables: [
@@ -36,14 +38,18 @@ export function describeGeneration(generation: Answer<'GET /generations/:id'>): 
   };
 }
 
-export function describeProgress({ running, is_due, last }: Answer<'GET /generations/current'>): Description {
+export function describeGenerationProgress({
+  running,
+  is_due,
+  last,
+}: OperationResponse<'GET /generations/current'>): RecordDescription {
   const status = running ? `Generation ${running.id} is running` : 'No generation is running';
   const sentences = [
     `${status}, and ${is_due ? 'changes are waiting for the next one' : 'no changes are waiting'}.`,
-    ...(last === null ? [] : [`The last one started ${ageText(last)}: colonnade generation get ${last}`]),
+    ...(last === null ? [] : [`The last one started ${formatAge(last)}: colonnade generation get ${last}`]),
   ];
   if (running === null) return { sentences };
   const { step, done, minions, causes } = running;
-  const progress = minions > 0 ? `${done} of ${quantity(Number(minions), 'minion')}` : undefined;
-  return { sentences, fields: { step, done: progress, causes: ifAny(causes) } };
+  const progress = minions > 0 ? `${done} of ${formatQuantity(Number(minions), 'minion')}` : undefined;
+  return { sentences, fields: { step, done: progress, causes: undefinedIfEmpty(causes) } };
 }

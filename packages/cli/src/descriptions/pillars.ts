@@ -1,38 +1,41 @@
-import type { Answer } from '@colonnade/api-client';
-import { quantity } from '@colonnade/contracts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { formatQuantity } from '@colonnade/contracts';
 import { outlineToYaml, valueToYaml } from '@colonnade/value';
-import { type Pillar, SECRET_COLUMN, TARGET_COLUMN, valueText } from '../terminal/answers.ts';
-import type { Description } from '../terminal/description.ts';
-import { durationText, timeText } from '../terminal/times.ts';
+import { formatPillarValue, type Pillar, SECRET_COLUMN, TARGET_COLUMN } from '../terminal/answers.ts';
+import type { RecordDescription } from '../terminal/description.ts';
+import { formatDuration, formatTime } from '../terminal/times.ts';
 
-type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
+type Version = OperationResponse<'GET /pillars/:pid/versions/:tick'>;
 
 /** A longer value is shown as YAML. */
 const MAX_INLINE_CHARS = 64;
 
-export function describePillar(pillar: Pillar): Description {
+export function describePillar(pillar: Pillar): RecordDescription {
   const { created_at, updated_at } = pillar;
   return describeValue(pillar, {
-    changed: updated_at === created_at ? undefined : timeText(updated_at, pillar.updated_by),
-    created: timeText(created_at, pillar.created_by),
+    changed: updated_at === created_at ? undefined : formatTime(updated_at, pillar.updated_by),
+    created: formatTime(created_at, pillar.created_by),
     pid: pillar.pid,
   });
 }
 
-export function describeVersion(version: Version): Description {
+export function describeVersion(version: Version): RecordDescription {
   const { op, clock, at, by, reason, emergency, purged } = version;
   return describeValue(version, {
     ...(purged && { value: '(purged)' }),
     change: `${op}, at clock ${clock}`,
-    made: timeText(at, by),
+    made: formatTime(at, by),
     reason,
     emergency,
   });
 }
 
-function describeValue(pillar: Pillar | Version, extraFields: Description['fields']): Description {
+function describeValue(
+  pillar: Pillar | Version,
+  extraFields: RecordDescription['fields'],
+): RecordDescription {
   const { name, value, outline, hidden } = pillar;
-  const inline = valueText({ ...pillar, hidden: false });
+  const inline = formatPillarValue({ ...pillar, hidden: false });
   const isShort = inline.length <= MAX_INLINE_CHARS;
   const fields = {
     pillar: name,
@@ -50,12 +53,12 @@ export function describeRetention({
   keep_versions,
   keep_days,
   run_ms,
-}: Answer<'GET /history/retention'>): Description {
+}: OperationResponse<'GET /history/retention'>): RecordDescription {
   return {
     fields: {
       'versions kept': keep_versions ?? 'no limit',
-      'kept for': keep_days === null ? 'no limit' : quantity(Number(keep_days), 'day'),
-      runs: Number(run_ms) === 0 ? 'only on request' : `every ${durationText(Number(run_ms))}`,
+      'kept for': keep_days === null ? 'no limit' : formatQuantity(Number(keep_days), 'day'),
+      runs: Number(run_ms) === 0 ? 'only on request' : `every ${formatDuration(Number(run_ms))}`,
     },
   };
 }

@@ -1,16 +1,16 @@
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
 import { readSubscription, type Subscription } from '../resources/subscribers.ts';
 import type { Session } from '../session.ts';
-import { type Description, ifAny, readDetails } from '../terminal/description.ts';
-import { ageText, timeText } from '../terminal/times.ts';
+import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import { formatAge, formatTime } from '../terminal/times.ts';
 
 export async function describeService(
-  service: Answer<'GET /services/:id'>,
+  service: OperationResponse<'GET /services/:id'>,
   session: Session,
-): Promise<Description> {
+): Promise<RecordDescription> {
   const { id, types, enrolment_ids } = service;
-  const state = await readDetails(session.out, 'its backlog', readSubscription(session, service));
+  const state = await awaitOptionalDetails(session.out, 'its backlog', readSubscription(session, service));
   const schemas = types.map(({ type, schema }) => [
     `schema of ${type}`,
     schema === undefined ? undefined : valueToYaml(schema),
@@ -18,7 +18,7 @@ export async function describeService(
   return {
     fields: {
       service: id,
-      publishes: ifAny(types.map(({ type }) => type)) ?? 'nothing',
+      publishes: undefinedIfEmpty(types.map(({ type }) => type)) ?? 'nothing',
       receives: service.subscription?.events ?? 'nothing',
       ...(state && describeSubscription(id, state).fields),
     },
@@ -27,21 +27,21 @@ export async function describeService(
   };
 }
 
-export function describeSubscription(service: string, subscription: Subscription): Description {
+export function describeSubscription(service: string, subscription: Subscription): RecordDescription {
   const { last_error, last_error_at, dead_letters: deadLetters } = subscription;
   return {
     fields: {
       service,
-      delivery: deliveryText(subscription),
+      delivery: describeDelivery(subscription),
       receives: subscription.events,
       scope: subscription.scope,
       webhook: subscription.webhook,
-      resumes: timeText(subscription.paused_until),
-      'last success': timeText(subscription.last_success_at),
-      'last error': last_error_at === undefined ? last_error : `${ageText(last_error_at)}: ${last_error}`,
+      resumes: formatTime(subscription.paused_until),
+      'last success': formatTime(subscription.last_success_at),
+      'last error': last_error_at === undefined ? last_error : `${formatAge(last_error_at)}: ${last_error}`,
       waiting: subscription.waiting,
       'waiting for room': subscription.waiting_in_streams || undefined,
-      'first expires': timeText(subscription.first_expires_at),
+      'first expires': formatTime(subscription.first_expires_at),
       unacknowledged: subscription.unacknowledged,
       'dead letters':
         deadLetters > 0 ? `${deadLetters}; see "colonnade events dead --subscriber ${service}"` : deadLetters,
@@ -50,7 +50,7 @@ export function describeSubscription(service: string, subscription: Subscription
 }
 
 /** Says how a subscriber gets its events, and what keeps them from arriving. */
-export function deliveryText(subscription: Subscription): string {
+export function describeDelivery(subscription: Subscription): string {
   const { webhook, paused_until, is_full, last_error_at = '', last_success_at = '' } = subscription;
   const problems = paused_until ? ['paused'] : last_error_at > last_success_at ? ['failing'] : [];
   return [webhook === undefined ? 'inbox' : 'webhook', ...problems, ...(is_full ? ['full'] : [])].join(', ');

@@ -1,12 +1,14 @@
-import type { Answer, Item } from '@colonnade/api-client';
+import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
 import { valueToYaml } from '@colonnade/value';
 import type { Session } from '../session.ts';
-import { valueText } from '../terminal/answers.ts';
-import { type Description, ifAny, readDetails } from '../terminal/description.ts';
-import { timeText } from '../terminal/times.ts';
+import { formatPillarValue } from '../terminal/answers.ts';
+import { awaitOptionalDetails, type RecordDescription, undefinedIfEmpty } from '../terminal/description.ts';
+import { formatTime } from '../terminal/times.ts';
 
-type Task = Answer<'GET /tasks/:task_id'>;
-type Template = Answer<'GET /tasks/templates/:tpl_id'> | Answer<'GET /tasks/template/:tpl_id/with-defaults'>;
+type Task = OperationResponse<'GET /tasks/:task_id'>;
+type Template =
+  | OperationResponse<'GET /tasks/templates/:tpl_id'>
+  | OperationResponse<'GET /tasks/template/:tpl_id/with-defaults'>;
 
 const OMISSION_REASONS = {
   no_property: 'the schema has no such property',
@@ -14,25 +16,25 @@ const OMISSION_REASONS = {
   other_branch: 'it belongs to another branch of the schema',
 };
 
-export function taskStateText({ state, live, ended_at }: Item<'GET /tasks'>): string {
+export function formatTaskState({ state, live, ended_at }: ResponseItem<'GET /tasks'>): string {
   return live || ended_at !== null ? state : 'expired';
 }
 
-export async function describeTask(task: Task, session: Session): Promise<Description> {
+export async function describeTask(task: Task, session: Session): Promise<RecordDescription> {
   const values = await readValues(session, task);
   return {
     fields: {
       task: task.id,
-      state: taskStateText(task),
+      state: formatTaskState(task),
       template: task.tpl_id,
-      minions: ifAny(task.minions.map(({ master, minion_id }) => `${master}/${minion_id}`)),
-      collections: ifAny(task.collections),
+      minions: undefinedIfEmpty(task.minions.map(({ master, minion_id }) => `${master}/${minion_id}`)),
+      collections: undefinedIfEmpty(task.collections),
       // Without `auto`, a minion would get the task's pillars instead of its own.
       pillarenv: `auto,${task.pillarenv}`,
       identity: task.identity_block,
-      created: timeText(task.created_at, task.created_by),
-      expires: task.ended_at === null ? timeText(task.expires_at) : undefined,
-      ended: timeText(task.ended_at, task.updated_by),
+      created: formatTime(task.created_at, task.created_by),
+      expires: task.ended_at === null ? formatTime(task.expires_at) : undefined,
+      ended: formatTime(task.ended_at, task.updated_by),
     },
     tables: [
       task.pillars.map(({ pid, name, is_secret }) => ({
@@ -49,22 +51,22 @@ async function readValues(
 ): Promise<Map<string, string>> {
   if (pillars.every(({ is_secret }) => is_secret)) return new Map();
   const request = api().readAll('GET /pillars/for-target', { tgt_type: 'task', tgt_id: id, pillarenv });
-  const taskPillars = await readDetails(out, 'its values', request);
-  return new Map(taskPillars?.map((pillar) => [pillar.pid, valueText(pillar)]));
+  const taskPillars = await awaitOptionalDetails(out, 'its values', request);
+  return new Map(taskPillars?.map((pillar) => [pillar.pid, formatPillarValue(pillar)]));
 }
 
-export function describeTemplate(template: Template): Description {
+export function describeTemplate(template: Template): RecordDescription {
   const { id, name, schema } = template;
   const extraFields =
     'applied' in template
       ? {
           'your defaults': template.applied,
-          'your secrets': ifAny(template.secrets),
-          'left out': ifAny(
+          'your secrets': undefinedIfEmpty(template.secrets),
+          'left out': undefinedIfEmpty(
             template.left_out.map((omission) => `${omission.name} (${OMISSION_REASONS[omission.reason]})`),
           ),
         }
-      : { changed: timeText(template.updated_at, template.updated_by) };
+      : { changed: formatTime(template.updated_at, template.updated_by) };
   return {
     fields: { template: id, name: name === id ? undefined : name, ...extraFields },
     blocks: { schema: valueToYaml(schema) },

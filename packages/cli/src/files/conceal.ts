@@ -1,10 +1,10 @@
-import { MERGE_OPTIONS, SECRET_MASK } from '@colonnade/contracts';
+import { MERGE_OPTIONS_PILLAR, SECRET_MASK } from '@colonnade/contracts';
 import type { EstateFolder } from '@colonnade/estate-files';
-import { orderedText, type Value } from '@colonnade/value';
-import { suspectedScalars } from '../host/likely-secrets.ts';
-import type { Conceals, PlacedPlan } from './plan-view.ts';
-import { findSuspects, isListed } from './suspects.ts';
-import { findUnsealed } from './unsealed.ts';
+import { stringifyOrdered, type Value } from '@colonnade/value';
+import { findSuspectedScalars } from '../host/likely-secrets.ts';
+import type { ConcealPredicate, LocatedPlan } from './plan-view.ts';
+import { findSuspectedSecrets, isListedAsNotSecret } from './suspects.ts';
+import { findUnsealedValues } from './unsealed.ts';
 
 /** Shorter texts turn up inside other values by chance. */
 const MIN_TRACED_LENGTH = 4;
@@ -13,34 +13,34 @@ const MIN_TRACED_LENGTH = 4;
  * Creates a test for the rows of a plan that would show a plain value that looks like a secret. That includes old
  * values, values that replace a secret, and copies that references make under other names.
  */
-export function concealSuspects(
-  { changes = [], effects }: PlacedPlan,
+export function createConcealPredicate(
+  { changes = [], effects }: LocatedPlan,
   { records, settings }: Pick<EstateFolder, 'records' | 'settings'>,
-): Conceals {
-  const findRowSuspects = ({ path, before, after }: Parameters<Conceals>[0]) => {
+): ConcealPredicate {
+  const findRowSuspects = ({ path, before, after }: Parameters<ConcealPredicate>[0]) => {
     const segments = path.split(':');
-    if (segments[0] === MERGE_OPTIONS) return [];
+    if (segments[0] === MERGE_OPTIONS_PILLAR) return [];
     const keys = segments.filter((segment, i) => i === 0 || !/^\d+$/u.test(segment));
     return [
-      ...[before, after].flatMap((side) => suspectedScalars(keys, side ?? null)),
-      ...findUnsealed({ before, after }, { masks: true }),
+      ...[before, after].flatMap((side) => findSuspectedScalars(keys, side ?? null)),
+      ...findUnsealedValues({ before, after }, { masks: true }),
     ]
       .filter(({ text }) => text !== SECRET_MASK)
       .filter(({ steps }) => {
         const fullPath = [...segments, ...steps];
-        return !fullPath.some((_, i) => isListed(fullPath.slice(0, i + 1).join(':'), settings));
+        return !fullPath.some((_, i) => isListedAsNotSecret(fullPath.slice(0, i + 1).join(':'), settings));
       });
   };
   const rows = [...changes.filter(({ kind }) => kind === 'pillar'), ...(effects?.changes ?? [])];
   const suspects = [
-    ...records.flatMap(({ record }) => findSuspects(record, settings)),
+    ...records.flatMap(({ record }) => findSuspectedSecrets(record, settings)),
     ...rows.flatMap(findRowSuspects),
   ];
   const tracedTexts = [...new Set(suspects.map(({ text }) => text))]
     .filter((text) => text.length >= MIN_TRACED_LENGTH)
-    .map((text) => orderedText(text).slice(1, -1));
+    .map((text) => stringifyOrdered(text).slice(1, -1));
   const hasCopy = (side: Value | undefined) => {
-    const serialized = orderedText(side ?? null);
+    const serialized = stringifyOrdered(side ?? null);
     return tracedTexts.some((text) => serialized.includes(text));
   };
   return (row) => findRowSuspects(row).length > 0 || hasCopy(row.before) || hasCopy(row.after);

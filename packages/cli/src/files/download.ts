@@ -2,15 +2,19 @@ import {
   ColonnadeError,
   decodeTree,
   type FileRecord,
-  type FilesHead,
+  type FilesHeader,
   parseMessage,
-  tolerant,
+  toTolerantSchema,
   zFileRecord,
 } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 /** Reads the stored records of a repository, or of the whole estate. */
-export async function download(session: Session, repository: string | undefined, seenClock?: number) {
+export async function downloadEstateRecords(
+  session: Session,
+  repository: string | undefined,
+  seenClock?: number,
+) {
   const query = { repository, seen: seenClock === undefined ? undefined : String(seenClock) };
   const truncatedError = (cause?: unknown) =>
     new ColonnadeError('unavailable', 'the response was cut off; nothing was written', { cause });
@@ -19,7 +23,7 @@ export async function download(session: Session, repository: string | undefined,
   const [head, ...records] = text
     .split('\n')
     .slice(0, -1)
-    .map((line) => decodeTree(tolerant(zFileRecord), parseMessage(line)));
+    .map((line) => decodeTree(toTolerantSchema(zFileRecord), parseMessage(line)));
   if (head?.kind !== 'head' || head.records !== records.length) throw truncatedError();
-  return { head: head satisfies FilesHead, records: records as FileRecord[] };
+  return { head: head satisfies FilesHeader, records: records as FileRecord[] };
 }

@@ -1,16 +1,16 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { LIMITS } from '@colonnade/contracts';
-import { type Problem, placeOfFile, SETTINGS_FILE } from '@colonnade/estate-files';
+import { classifyEstateFile, type FileProblem, SETTINGS_FILE } from '@colonnade/estate-files';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { isUtf16 } from '@colonnade/value';
-import { refusal, refuseFile } from '../errors.ts';
-import { listCommitted, readCommitted } from './git.ts';
+import { createFileErrorHandler, refusalError } from '../errors.ts';
+import { listCommittedFiles, readCommittedFiles } from './git.ts';
 
 // Reads an estate folder from disk or from a commit. The files are small, so reading them sequentially is fastest.
 
 /** File contents by relative path. `problems` lists the files that cannot be read as text. */
-export type FolderTexts = { texts: Map<string, string>; problems: Problem[] };
+export type FolderTexts = { texts: Map<string, string>; problems: FileProblem[] };
 
 const MAX_FILE_BYTES = 16 * 1024 * 1024;
 const LINK_REASON = 'a link or a submodule, whose content git does not store; copy the files here instead';
@@ -20,8 +20,8 @@ const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
  * Whether a directory entry could affect a plan. Links and submodules can, because they may point to a folder of files.
  */
 function canAffectPlan(file: string, isPlain: boolean): boolean {
-  const isRead = (candidate: string) => placeOfFile(candidate).kind !== 'ignored';
-  return isRead(file) || (!isPlain && placeOfFile(`${file}/a.yaml`).kind === 'scope');
+  const isRead = (candidate: string) => classifyEstateFile(candidate).kind !== 'ignored';
+  return isRead(file) || (!isPlain && classifyEstateFile(`${file}/a.yaml`).kind === 'scope');
 }
 
 function addText({ texts, problems }: FolderTexts, file: string, size: number, read: () => Buffer): void {
@@ -48,7 +48,7 @@ export function readWorkingTree(folder: string): FolderTexts {
       const fullPath = path.join(folder, file);
       entryCount += 1;
       if (entryCount > 2 * LIMITS.importRecords)
-        throw refusal(`${folder} has too many files to be an estate folder`);
+        throw refusalError(`${folder} has too many files to be an estate folder`);
       if (entry.name.startsWith('.')) continue;
       if (entry.isDirectory()) walk(file);
       else if (!canAffectPlan(file, entry.isFile())) continue;
@@ -62,7 +62,7 @@ export function readWorkingTree(folder: string): FolderTexts {
 
 /** @throws ColonnadeError `misconfigured` */
 export async function readCommit(folder: string, commit: string): Promise<FolderTexts> {
-  const entries = (await listCommitted(folder, commit)).filter((entry) =>
+  const entries = (await listCommittedFiles(folder, commit)).filter((entry) =>
     canAffectPlan(entry.path, entry.isPlain),
   );
   const files = entries.filter(({ isPlain }) => isPlain);
@@ -70,7 +70,7 @@ export async function readCommit(folder: string, commit: string): Promise<Folder
     .filter(({ isPlain }) => !isPlain)
     .map((entry) => ({ file: entry.path, reason: LINK_REASON }));
   const contents: FolderTexts = { texts: new Map(), problems };
-  for (const [i, bytes] of (await readCommitted(folder, files)).entries())
+  for (const [i, bytes] of (await readCommittedFiles(folder, files)).entries())
     addText(contents, files[i]?.path ?? '', bytes.length, () => bytes);
   return contents;
 }
@@ -81,7 +81,7 @@ export async function readCommit(folder: string, commit: string): Promise<Folder
  * @param texts the new contents by path; undefined deletes the file
  * @throws ColonnadeError `misconfigured`
  */
-export function writeTexts(folder: string, texts: ReadonlyMap<string, string | undefined>): void {
+export function writeFolderTexts(folder: string, texts: ReadonlyMap<string, string | undefined>): void {
   const isLast = ([file]: [string, unknown]) => Number(file === SETTINGS_FILE);
   for (const [file, text] of [...texts].sort((a, b) => isLast(a) - isLast(b))) {
     const fullPath = path.join(folder, file);
@@ -102,6 +102,6 @@ function withFileErrors(fullPath: string, problem: string, work: () => unknown):
   } catch (error) {
     const fsError = error as NodeJS.ErrnoException;
     if (fsError.syscall === undefined) throw error;
-    refuseFile(fsError.path ?? fullPath, problem)(fsError);
+    createFileErrorHandler(fsError.path ?? fullPath, problem)(fsError);
   }
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { refusal } from '../errors.ts';
+import { refusalError } from '../errors.ts';
 
 /** Limits git's output. A commit's files can be as large as a plan, plus their comments. */
 const MAX_OUTPUT_BYTES = 512 * 1024 * 1024;
@@ -16,7 +16,7 @@ function runGit(folder: string, args: readonly string[], input = ''): Promise<Gi
         resolve({ code, stdout, stderr: String(stderr).trim() });
       else
         reject(
-          refusal(
+          refusalError(
             code === 'ENOENT' ? 'this needs git, which is not on the PATH' : `git failed: ${error?.message}`,
           ),
         );
@@ -30,7 +30,7 @@ function runGit(folder: string, args: readonly string[], input = ''): Promise<Gi
 async function git(folder: string, args: readonly string[], input?: string): Promise<Buffer> {
   const { code, stdout, stderr } = await runGit(folder, args, input);
   if (code === 0) return stdout;
-  throw refusal(`git cannot read ${folder}: ${stderr.split('\n')[0]}`);
+  throw refusalError(`git cannot read ${folder}: ${stderr.split('\n')[0]}`);
 }
 
 const splitOnNul = (output: Buffer) => String(output).split('\0').slice(0, -1);
@@ -59,7 +59,7 @@ export async function isAncestor(
  * Lists the files under a folder that are untracked or differ from a commit. Returns undefined if git cannot compare
  * them.
  */
-export async function findChanged(folder: string, commit: string): Promise<string[] | undefined> {
+export async function findChangedFiles(folder: string, commit: string): Promise<string[] | undefined> {
   const changed = await runGit(folder, [
     'diff',
     '--name-only',
@@ -77,7 +77,7 @@ export async function findChanged(folder: string, commit: string): Promise<strin
 export type CommittedFile = { path: string; id: string; isPlain: boolean };
 
 /** Lists a commit's entries under a folder. `isPlain` is false for links and submodules. */
-export async function listCommitted(folder: string, commit: string): Promise<CommittedFile[]> {
+export async function listCommittedFiles(folder: string, commit: string): Promise<CommittedFile[]> {
   return splitOnNul(await git(folder, ['ls-tree', '-r', '-z', commit, '--', '.'])).map((entry) => {
     const [, mode = '', id = '', path = ''] = /^(\d+) \w+ (\w+)\t(.*)$/su.exec(entry) ?? [];
     return { path, id, isPlain: mode.startsWith('100') };
@@ -85,7 +85,7 @@ export async function listCommitted(folder: string, commit: string): Promise<Com
 }
 
 /** Reads the contents of committed files, in the order given. */
-export async function readCommitted(folder: string, files: readonly CommittedFile[]): Promise<Buffer[]> {
+export async function readCommittedFiles(folder: string, files: readonly CommittedFile[]): Promise<Buffer[]> {
   const output = await git(
     folder,
     ['cat-file', '--batch=%(objectsize)'],
@@ -95,7 +95,8 @@ export async function readCommitted(folder: string, files: readonly CommittedFil
   return files.map(({ path }) => {
     const start = output.indexOf('\n', offset) + 1;
     const size = Number(output.toString('ascii', offset, start));
-    if (Number.isNaN(size)) throw refusal(`git cannot read ${path}: its content is missing from this clone`);
+    if (Number.isNaN(size))
+      throw refusalError(`git cannot read ${path}: its content is missing from this clone`);
     offset = start + size + 1;
     return output.subarray(start, start + size);
   });

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ChangeRow } from '@colonnade/contracts';
 import { readEstateFolder } from '@colonnade/estate-files';
-import { currentNotes } from './notes.ts';
+import { filterRelevantNotes } from './notes.ts';
 
 function getNotes(file: string, text: string, changes: ChangeRow[] = [], changes_more = 0): string[] {
   const files = readEstateFolder(new Map([[file, text]]));
   assert.deepEqual(files.problems, []);
-  const notes = currentNotes(files, { changes, changes_more, problems: [] });
+  const notes = filterRelevantNotes(files, { changes, changes_more, problems: [] });
   return notes.map(({ line, reason }) => `${line} ${reason}`);
 }
 

@@ -1,13 +1,13 @@
-import { nameScope, type Plan } from '@colonnade/contracts';
+import { formatFileScope, type Plan } from '@colonnade/contracts';
 import type { EstateFolder } from '@colonnade/estate-files';
 import type { Value } from '@colonnade/value';
-import { writeReference } from '@colonnade/value/outline';
+import { formatReference } from '@colonnade/value/outline';
 
 /**
  * Leaves out the notes about values such as `0644` that are already stored. If the plan may not list every change, it
  * keeps them all.
  */
-export function currentNotes(
+export function filterRelevantNotes(
   { notes, scopes }: Pick<EstateFolder, 'notes' | 'scopes'>,
   { changes, changes_more, problems }: Pick<Plan, 'changes' | 'changes_more' | 'problems'>,
 ): EstateFolder['notes'] {
@@ -15,7 +15,7 @@ export function currentNotes(
   const byScope = Map.groupBy(changes, ({ scope }) => scope);
   const byFile = new Map(
     [...scopes.values()].flatMap(({ scope, files }) =>
-      files.map(({ file }) => [file, byScope.get(nameScope(scope)) ?? []] as const),
+      files.map(({ file }) => [file, byScope.get(formatFileScope(scope)) ?? []] as const),
     ),
   );
   return notes.filter(({ file, respelling }) => {
@@ -23,7 +23,7 @@ export function currentNotes(
     if (respelling === undefined || rows === undefined) return true;
     const name = String(respelling.path?.[1]);
     return rows.some(({ op, kind, path, after }) => {
-      if (kind === 'pillar' && !path.startsWith(writeReference(name))) return false;
+      if (kind === 'pillar' && !path.startsWith(formatReference(name))) return false;
       // A row that is too large has no values.
       return after === undefined ? op !== 'delete' : contains(after, respelling.value);
     });

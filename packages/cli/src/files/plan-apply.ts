@@ -1,25 +1,25 @@
 import { ProposalCreated } from '@colonnade/api-client';
-import { clipText, LIMITS, type Plan, quantity } from '@colonnade/contracts';
-import { placeOfFile, SETTINGS_FILE } from '@colonnade/estate-files';
+import { clipText, formatQuantity, LIMITS, type Plan } from '@colonnade/contracts';
+import { classifyEstateFile, SETTINGS_FILE } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT, refusal } from '../errors.ts';
-import { tellProposed } from '../review.ts';
+import { EXIT, refusalError } from '../errors.ts';
+import { printProposalCreated } from '../review.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm } from '../terminal/prompt.ts';
-import { concealSuspects } from './conceal.ts';
+import { createConcealPredicate } from './conceal.ts';
 import { checkDigest } from './digest.ts';
 import { readCommit, readWorkingTree } from './folder.ts';
-import { findChanged, isAncestor, readHead } from './git.ts';
-import { planMarkdown } from './plan-markdown.ts';
-import { type PlacedPlan, planJson, planText, viewPlan } from './plan-view.ts';
+import { findChangedFiles, isAncestor, readHead } from './git.ts';
+import { formatPlanMarkdown } from './plan-markdown.ts';
+import { buildPlanView, formatPlanText, type LocatedPlan, toPlanJson } from './plan-view.ts';
 import {
+  buildInvalidFilesPlan,
   type CheckedFiles,
   checkFiles,
-  checkSuspects,
-  planForInvalidFiles,
-  readApplied,
-  requireDescent,
+  checkSuspectedSecrets,
+  fetchAppliedCommit,
+  requireHeadDescendsFrom,
   sendFiles,
 } from './send-files.ts';
 
@@ -69,9 +69,9 @@ const planCommand = defineCommand({
   async run(session, { args: { folder }, options }) {
     const parsedFiles = checkFiles(folder, readWorkingTree(folder));
     if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
-    const after = await readApplied(session, parsedFiles);
-    await requireDescent(folder, after, options.after);
-    const files = await checkSuspects(session, parsedFiles);
+    const after = await fetchAppliedCommit(session, parsedFiles);
+    await requireHeadDescendsFrom(folder, after, options.after);
+    const files = await checkSuspectedSecrets(session, parsedFiles);
     if (files.problems.length > 0) {
       const code = await showRefusal(session, files, options);
       return options.check && files.hasDrifted ? EXIT.differs : code;
@@ -107,11 +107,11 @@ const applyCommand = defineCommand({
     );
     if (parsedFiles.problems.length > 0) return await showRefusal(session, parsedFiles, options);
     if (parsedFiles.settings?.repository === undefined)
-      throw refusal(
+      throw refusalError(
         `${SETTINGS_FILE} names no repository; create one with "colonnade repository create", and pull with --repository`,
       );
     await warnAboutUncommittedEdits(session, folder);
-    const after = await readApplied(session, parsedFiles);
+    const after = await fetchAppliedCommit(session, parsedFiles);
     if (
       options.after === undefined &&
       after !== undefined &&
@@ -119,8 +119,8 @@ const applyCommand = defineCommand({
       (await isAncestor(folder, commit, after))
     )
       return await printOutdatedNotice(session, after);
-    await requireDescent(folder, after, options.after);
-    const files = await checkSuspects(session, parsedFiles);
+    await requireHeadDescendsFrom(folder, after, options.after);
+    const files = await checkSuspectedSecrets(session, parsedFiles);
     if (files.problems.length > 0) return await showRefusal(session, files, options);
 
     const plan = await sendFiles(session, files, { commit, after });
@@ -142,7 +142,7 @@ const applyCommand = defineCommand({
       return error;
     });
     if (result instanceof ProposalCreated)
-      return await tellProposed(
+      return await printProposalCreated(
         session,
         result,
         plan.outcome?.needs?.find(({ missing }) => missing)?.permission,
@@ -153,7 +153,7 @@ const applyCommand = defineCommand({
   },
 });
 
-export const PLAN_AND_APPLY = [planCommand, applyCommand];
+export const PLAN_AND_APPLY_COMMANDS = [planCommand, applyCommand];
 
 function countChanges({ counts }: Plan): number {
   return counts.created + counts.updated + counts.deleted;
@@ -161,21 +161,21 @@ function countChanges({ counts }: Plan): number {
 
 /** @returns the exit code */
 function showRefusal(session: Session, files: CheckedFiles, options: DisplayOptions): Promise<number> {
-  return showPlan(session, planForInvalidFiles(files), files, options);
+  return showPlan(session, buildInvalidFilesPlan(files), files, options);
 }
 
 /** @returns the exit code */
 async function showPlan(
   { out, json }: Session,
-  plan: PlacedPlan,
+  plan: LocatedPlan,
   files: CheckedFiles,
   options: DisplayOptions,
 ): Promise<number> {
   // Markdown is posted where people without access to the estate can read it.
-  const shouldConceal = options.format === 'markdown' ? concealSuspects(plan, files) : undefined;
-  const view = viewPlan(plan, { values: !options['no-values'], conceals: shouldConceal });
-  if (json) await out.json(planJson(plan, { values: !options['no-values'] }));
-  else await out.line(options.format === 'markdown' ? planMarkdown(view) : planText(view));
+  const shouldConceal = options.format === 'markdown' ? createConcealPredicate(plan, files) : undefined;
+  const view = buildPlanView(plan, { values: !options['no-values'], conceals: shouldConceal });
+  if (json) await out.json(toPlanJson(plan, { values: !options['no-values'] }));
+  else await out.line(options.format === 'markdown' ? formatPlanMarkdown(view) : formatPlanText(view));
   const worst = Object.entries(EXIT_BY_PROBLEM).find(([code]) =>
     plan.problems.some((problem) => problem.code === code),
   );
@@ -188,12 +188,12 @@ function subjectToReason(subject: string): string {
 }
 
 async function warnAboutUncommittedEdits({ out }: Session, folder: string): Promise<void> {
-  const edited = ((await findChanged(folder, 'HEAD')) ?? []).filter(
-    (file) => placeOfFile(file).kind !== 'ignored',
+  const edited = ((await findChangedFiles(folder, 'HEAD')) ?? []).filter(
+    (file) => classifyEstateFile(file).kind !== 'ignored',
   );
   if (edited.length > 0)
     out.note(
-      `warning: ${quantity(edited.length, 'file has', 'files have')} uncommitted changes, which will not be applied: ${edited[0]}`,
+      `warning: ${formatQuantity(edited.length, 'file has', 'files have')} uncommitted changes, which will not be applied: ${edited[0]}`,
     );
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planMarkdown } from './plan-markdown.ts';
-import { viewPlan } from './plan-view.ts';
+import { formatPlanMarkdown } from './plan-markdown.ts';
+import { buildPlanView } from './plan-view.ts';
 
 const HOSTILE = '````\n</pre><img src=x> @everyone';
 
@@ -22,7 +22,7 @@ function renderMarkdown(count: number, values = true): string {
     changes: Array.from({ length: count }, () => change),
     effects: { affected: 1, changes: [row], broken: [], more: false },
   };
-  return planMarkdown(viewPlan(plan, { values }));
+  return formatPlanMarkdown(buildPlanView(plan, { values }));
 }
 
 test('user text stays inside a longer fence and never starts a line', () => {

@@ -1,5 +1,5 @@
-import { clipText, quantity } from '@colonnade/contracts';
-import { detailText, type Line } from '@colonnade/value/changes';
+import { clipText, formatQuantity } from '@colonnade/contracts';
+import { type DiffLine, formatDiffLine } from '@colonnade/value/changes';
 import type { PlanView } from './plan-view.ts';
 
 /** CI uses this marker to find its earlier comment. */
@@ -14,7 +14,7 @@ const MAX_LINE_CHARS = 2000;
 const DIFF_CHAR_LIMITS = [Number.POSITIVE_INFINITY, 4000, 1000, 0];
 
 /** Puts all user text inside code fences, so that it cannot turn into a link, a mention or HTML. */
-export function planMarkdown({ summary, warning, sections, digest }: PlanView): string {
+export function formatPlanMarkdown({ summary, warning, sections, digest }: PlanView): string {
   let remainingChars = MAX_CHARS - FRAME_CHARS;
   const sectionBlocks = sections.map(({ title, lines, more }, i) => {
     // Leave room for later sections, so that a long list of changes cannot crowd out the effects.
@@ -36,11 +36,11 @@ export function planMarkdown({ summary, warning, sections, digest }: PlanView): 
 }
 
 /** Groups each row with the lines of its diff. Their signs stay in the first column, where a code block colors them. */
-function groupRows(lines: readonly (string | Line)[]): string[][] {
+function groupRows(lines: readonly (string | DiffLine)[]): string[][] {
   const rows: string[][] = [];
   for (const line of lines) {
     if (typeof line === 'string') rows.push([clipLine(line)]);
-    else rows.at(-1)?.push(clipLine(detailText(line)));
+    else rows.at(-1)?.push(clipLine(formatDiffLine(line)));
   }
   return rows;
 }
@@ -70,7 +70,7 @@ function shortenRow([row, ...diff]: readonly string[], maxChars: number): string
   return [
     row,
     ...keptLines,
-    ...(omittedCount > 0 ? [`  … ${quantity(omittedCount, 'line')} left out`] : []),
+    ...(omittedCount > 0 ? [`  … ${formatQuantity(omittedCount, 'line')} left out`] : []),
   ].join('\n');
 }
 

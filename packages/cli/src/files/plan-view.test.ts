@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import { entriesOf, isMapping, objectOf, type Value, valuesIdentical } from '@colonnade/value';
-import { inlineText, viewChange } from '@colonnade/value/changes';
-import { outlineOf } from '@colonnade/value/outline';
+import { isMapping, orderedEntries, toOrderedObject, type Value, valuesIdentical } from '@colonnade/value';
+import { buildChangeView, formatInlineChange } from '@colonnade/value/changes';
+import { valueToOutline } from '@colonnade/value/outline';
 import { arbitraryValue } from '@colonnade/value/testing';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { type Diff, diffLines } from '../resources/history.ts';
-import { planMarkdown } from './plan-markdown.ts';
-import { planText, viewPlan } from './plan-view.ts';
+import { formatDiffLines, type PillarDiff } from '../resources/history.ts';
+import { formatPlanMarkdown } from './plan-markdown.ts';
+import { buildPlanView, formatPlanText } from './plan-view.ts';
 
 const PIECES = [
   ...' \n\r\t\\nu"|-…\u00a0\u200b\u2003\ufe0f\u{1f600}\u{1f601}',
@@ -22,14 +22,15 @@ const padding = fc.constantFrom('', 'y'.repeat(3000), 'line\n'.repeat(50));
 const similarTexts = fc
   .tuple(padding, pieces, pieces, padding)
   .map(([head, first, second, tail]) => [head + first + tail, head + second + tail]);
-const reverseKeys = (value: Value) => (isMapping(value) ? objectOf(entriesOf(value).toReversed()) : value);
+const reverseKeys = (value: Value) =>
+  isMapping(value) ? toOrderedObject(orderedEntries(value).toReversed()) : value;
 const pairs = fc.oneof(
   fc.tuple(arbitraryValue(2), arbitraryValue(2)),
   arbitraryValue(2).map((value) => [value, reverseKeys(value)]),
   arbitraryValue(2).map((value) => [[value], [reverseKeys(value)]]),
   similarTexts,
-  similarTexts.map((texts) => texts.map((text) => objectOf([['key', [text]]]))),
-  similarTexts.map((texts) => texts.map((text) => objectOf([[text.slice(-20).toWellFormed(), 1n]]))),
+  similarTexts.map((texts) => texts.map((text) => toOrderedObject([['key', [text]]]))),
+  similarTexts.map((texts) => texts.map((text) => toOrderedObject([[text.slice(-20).toWellFormed(), 1n]]))),
 );
 
 /** Returns what a reader sees of each side. Trailing spaces are lost, and invisible characters must not occur. */
@@ -46,7 +47,13 @@ test('a diff does not say that a moved secret has changed', () => {
     const version = { name: 'key', at: '', by: 'ann', is_secret: true, ...form };
     const from = { ...version, clock: 1n, op: 'create', pillarenv: 'base' };
     const to = { ...version, clock: 2n, op: 'move', pillarenv: 'base', name: 'new_key' };
-    return diffLines({ from, to, value_changed: true, changes: [], changes_more } as unknown as Diff)[2];
+    return formatDiffLines({
+      from,
+      to,
+      value_changed: true,
+      changes: [],
+      changes_more,
+    } as unknown as PillarDiff)[2];
   };
   assert.equal(formatDiff({ hidden: false }), 'the same value');
   assert.equal(formatDiff({}), "the secret may have been replaced; encrypted values can't be compared");
@@ -64,9 +71,9 @@ test('two different values never look the same, in any format', () => {
   });
   const check = ([before = null, after = null]: Value[]) => {
     fc.pre(!valuesIdentical(before, after));
-    const sides = { before: outlineOf(before), after: outlineOf(after) };
+    const sides = { before: valueToOutline(before), after: valueToOutline(after) };
     // The console shows exactly these texts.
-    const view = viewChange(sides);
+    const view = buildChangeView(sides);
     const row = {
       op: 'update',
       kind: 'pillar',
@@ -75,10 +82,10 @@ test('two different values never look the same, in any format', () => {
       secret: false,
       ...sides,
     } as const;
-    const plan = viewPlan({ problems: [], changes: [row] }, { values: true });
+    const plan = buildPlanView({ problems: [], changes: [row] }, { values: true });
     const diff = { from: version(1n), to: version(2n), changes: [{ path: '', before, after }] };
-    const outputs = [planText(plan), planMarkdown(plan)];
-    const history = diffLines(diff as Diff).join('\n');
+    const outputs = [formatPlanText(plan), formatPlanMarkdown(plan)];
+    const history = formatDiffLines(diff as PillarDiff).join('\n');
     if (view.note?.startsWith('keys reordered: ')) {
       for (const output of [...outputs, history]) assert.ok(output.includes(view.note));
       return;
@@ -90,10 +97,10 @@ test('two different values never look the same, in any format', () => {
     for (const output of outputs) {
       const [oldText, newText] = extractSides(output, /^ *- \|(.*)/gmu, /^ *\+ \|(.*)/gmu);
       if (view.inline === undefined) assert.notEqual(oldText, newText);
-      else assert.ok(output.includes(inlineText(view)) && view.inline.before !== view.inline.after);
+      else assert.ok(output.includes(formatInlineChange(view)) && view.inline.before !== view.inline.after);
     }
   };
-  fc.assert(fc.property(pairs, check), { numRuns: generatedCases(4000) });
+  fc.assert(fc.property(pairs, check), { numRuns: getCaseCount(4000) });
 });
 
 test('in Markdown, a huge value neither escapes its fence nor hides the rows after it', () => {
@@ -104,7 +111,7 @@ test('in Markdown, a huge value neither escapes its fence nor hides the rows aft
     row('b', 'x'.repeat(50_000)),
     row('c\u00a0', 'last'),
   ];
-  const markdown = planMarkdown(viewPlan({ problems: [], changes }, { values: true }));
+  const markdown = formatPlanMarkdown(buildPlanView({ problems: [], changes }, { values: true }));
   assert.ok(markdown.length < 30_000);
   const [, block = '', rest] = markdown.split('````');
   assert.match(block, /lines left out\n\+ base +b\n.* more characters\)\n\+ base +c\\u00a0 +"last"/u);
@@ -119,7 +126,7 @@ test('an effect repeats the diff of a change only if it differs', () => {
     changes: [{ ...sides, op: 'update', kind: 'pillar', scope: 'base', secret: false } as const],
     effects: { affected: 2, changes: [effect, { ...effect, before: 'one\nsix\n' }], broken: [], more: false },
   };
-  const text = stripVTControlCharacters(planText(viewPlan(plan, { values: true })));
+  const text = stripVTControlCharacters(formatPlanText(buildPlanView(plan, { values: true })));
   assert.equal(text.match(/\+ \| three/gu)?.length, 2);
   assert.match(text, /vhost +\(as under Changes\).*- \| six/su);
 });

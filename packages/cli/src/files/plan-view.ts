@@ -1,34 +1,34 @@
 import { styleText } from 'node:util';
 import {
+  buildReview,
   type EffectRow,
   type RecordRow,
   type ReviewRow,
   type ReviewSection,
-  reviewOf,
 } from '@colonnade/api-client/review';
-import { encodeTree, quantity, tolerant, zPlan } from '@colonnade/contracts';
+import { encodeTree, formatQuantity, toTolerantSchema, zPlan } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import {
-  describeWho,
-  detailText,
-  inlineText,
-  type Line,
-  type Sides,
-  viewChange,
-  visibleName,
+  buildChangeView,
+  type ChangeSides,
+  type DiffLine,
+  describeAffectedMinions,
+  escapeName,
+  formatDiffLine,
+  formatInlineChange,
 } from '@colonnade/value/changes';
 import { z } from 'zod';
 import { escapeLine } from '../terminal/escape.ts';
 
 /**
  * A plan prepared for display in any format. The titles and summary contain no user text, and the lines are escaped. A
- * string is a row, and the `Line`s after it are that row's diff.
+ * string is a row, and the `DiffLine`s after it are that row's diff.
  */
 export type PlanView = {
   summary: string;
   /** Repeats the worst news, which a long plan scrolls out of view. */
   warning?: string | undefined;
-  sections: { title: string; lines: (string | Line)[]; more: number }[];
+  sections: { title: string; lines: (string | DiffLine)[]; more: number }[];
   /** Undefined if the plan cannot be applied or changes nothing. */
   digest: string | undefined;
 };
@@ -37,33 +37,33 @@ export type PlanView = {
 const zLocatedPlan = zPlan.partial().extend({
   problems: z.array(zPlan.shape.problems.element.extend({ file: z.string().optional() })),
 });
-export type PlacedPlan = z.output<typeof zLocatedPlan>;
+export type LocatedPlan = z.output<typeof zLocatedPlan>;
 
 /** The columns of a row, and the diff below it. */
-type Row = { cells: string[]; diff: Line[] };
-type ChangeFormatter = (sides: Sides, path?: string) => { text: string; diff: Line[] };
+type Row = { cells: string[]; diff: DiffLine[] };
+type ChangeFormatter = (sides: ChangeSides, path?: string) => { text: string; diff: DiffLine[] };
 /** Whether to leave out the values of a pillar's row, because they may be secrets. */
-export type Conceals = (row: Sides & { path: string }) => boolean;
+export type ConcealPredicate = (row: ChangeSides & { path: string }) => boolean;
 /** `proposal` is the ID with which its proposed secrets are revealed. */
-type ViewOptions = { values: boolean; conceals?: Conceals | undefined; proposal?: string };
+type ViewOptions = { values: boolean; conceals?: ConcealPredicate | undefined; proposal?: string };
 
 const MAX_COLUMN_WIDTH = 40;
 const COLORS = { removed: 'red', added: 'green', note: 'dim', context: undefined } as const;
 const SIGNS = { create: '+', update: '~', delete: '-' } as const;
 
-export function viewPlan(plan: PlacedPlan, options: ViewOptions): PlanView {
+export function buildPlanView(plan: LocatedPlan, options: ViewOptions): PlanView {
   const { problems, counts } = plan;
-  const review = reviewOf(plan);
+  const review = buildReview(plan);
   const total = counts === undefined ? 0 : counts.created + counts.updated + counts.deleted;
   return {
     summary: summarizePlan(plan, total),
-    warning: warningOf(review),
-    sections: viewReview(review, options),
+    warning: getPlanWarning(review),
+    sections: formatReviewSections(review, options),
     digest: problems.length === 0 && total > 0 ? plan.digest : undefined,
   };
 }
 
-export function warningOf(review: readonly ReviewSection[]): string | undefined {
+export function getPlanWarning(review: readonly ReviewSection[]): string | undefined {
   const count = (id: string) => review.find((section) => section.id === id)?.rows.length ?? 0;
   const consequences = [
     ...(count('broken') > 0 && count('refused') === 0 ? ['leaves minions without a pillar'] : []),
@@ -75,7 +75,7 @@ export function warningOf(review: readonly ReviewSection[]): string | undefined 
 }
 
 /** Formats the sections of a review as lines of text. */
-export function viewReview(
+export function formatReviewSections(
   review: readonly ReviewSection[],
   { values, conceals, proposal }: ViewOptions,
 ): PlanView['sections'] {
@@ -83,14 +83,14 @@ export function viewReview(
     if (!values) return { text: '', diff: [] };
     if (path !== undefined && conceals?.({ ...sides, path }))
       return { text: '(not shown: looks like a secret)', diff: [] };
-    const view = viewChange(sides);
-    return { text: inlineText(view), diff: view.inline === undefined ? view.lines : [] };
+    const view = buildChangeView(sides);
+    return { text: formatInlineChange(view), diff: view.inline === undefined ? view.lines : [] };
   };
   const diffs = new Set<string>();
   const formatSidesOnce: ChangeFormatter = (sides, path = '') => {
     const formattedSides = formatSides(sides, path);
     const isRepeated =
-      formattedSides.diff.length > 0 && diffs.has(JSON.stringify([visibleName(path), formattedSides.diff]));
+      formattedSides.diff.length > 0 && diffs.has(JSON.stringify([escapeName(path), formattedSides.diff]));
     return isRepeated ? { text: '(as under Changes)', diff: [] } : formattedSides;
   };
   const formatRow = (row: ReviewRow, _: number, sectionRows: readonly ReviewRow[]): Row => {
@@ -120,33 +120,33 @@ function formatRecordRow(
   const { text, diff } = formatSides(sides, kind === 'pillar' ? path : undefined);
   const isHidden = secret && sides.before === undefined && sides.after === undefined;
   return {
-    cells: [`${SIGNS[op] ?? op} ${visibleName(scope)}`, visibleName(path), isHidden ? '(secret)' : text],
+    cells: [`${SIGNS[op] ?? op} ${escapeName(scope)}`, escapeName(path), isHidden ? '(secret)' : text],
     diff,
   };
 }
 
 function formatEffectRow({ path, env, who, sides, remark }: EffectRow, formatSides: ChangeFormatter): Row {
-  const location = `${visibleName(path)}${env === undefined ? '' : ` (in ${visibleName(env)})`}`;
+  const location = `${escapeName(path)}${env === undefined ? '' : ` (in ${escapeName(env)})`}`;
   if (sides === undefined)
-    return { cells: [`! ${location}`, escapeLine(remark ?? ''), describeWho(who)], diff: [] };
+    return { cells: [`! ${location}`, escapeLine(remark ?? ''), describeAffectedMinions(who)], diff: [] };
   const sign = sides.before === undefined ? '+' : sides.after === undefined ? '-' : '~';
   const { text, diff } = formatSides(sides, path);
   const description = `${text} ${remark === undefined ? '' : `(${remark})`}`.trim();
-  return { cells: [`${sign} ${location}`, description, describeWho(who)], diff };
+  return { cells: [`${sign} ${location}`, description, describeAffectedMinions(who)], diff };
 }
 
 function summarizePlan(
-  { problems, problems_more: omittedCount = 0, counts, effects }: PlacedPlan,
+  { problems, problems_more: omittedCount = 0, counts, effects }: LocatedPlan,
   total: number,
 ): string {
   if (problems.length > 0)
-    return `The files cannot be applied: ${quantity(problems.length + omittedCount, 'problem')}.`;
+    return `The files cannot be applied: ${formatQuantity(problems.length + omittedCount, 'problem')}.`;
   if (counts === undefined || total === 0) return 'No changes. The files match the estate.';
   const impactNote = effects?.affected === 0 ? ' The changes affect no existing minion.' : '';
   return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${impactNote}`;
 }
 
-function alignRows(rows: readonly Row[]): (string | Line)[] {
+function alignRows(rows: readonly Row[]): (string | DiffLine)[] {
   const getColumnWidth = (column: number) =>
     Math.min(MAX_COLUMN_WIDTH, Math.max(0, ...rows.map(({ cells }) => cells[column]?.length ?? 0)));
   const widths = [getColumnWidth(0), getColumnWidth(1)];
@@ -157,8 +157,8 @@ function alignRows(rows: readonly Row[]): (string | Line)[] {
 }
 
 /** The API's response, with a file and line added to each problem. */
-export function planJson(plan: PlacedPlan, { values }: { values: boolean }): Value {
-  const stripHiddenValues = <R extends Sides>(rows: R[]) =>
+export function toPlanJson(plan: LocatedPlan, { values }: { values: boolean }): Value {
+  const stripHiddenValues = <R extends ChangeSides>(rows: R[]) =>
     values ? rows : rows.map(({ before: _, after: __, ...row }) => row);
   const { changes, effects } = plan;
   const visiblePlan = {
@@ -166,21 +166,21 @@ export function planJson(plan: PlacedPlan, { values }: { values: boolean }): Val
     changes: changes && stripHiddenValues(changes),
     effects: effects && { ...effects, changes: stripHiddenValues(effects.changes) },
   };
-  return encodeTree(tolerant(zLocatedPlan), visiblePlan);
+  return encodeTree(toTolerantSchema(zLocatedPlan), visiblePlan);
 }
 
-export function planText({ summary, warning, sections, digest }: PlanView): string {
+export function formatPlanText({ summary, warning, sections, digest }: PlanView): string {
   const alert = warning && styleText(['bold', 'red'], warning, { stream: process.stdout });
   const footer = [alert, summary, digest && `Digest: ${digest}`].filter((line) => line !== undefined);
-  return [...sectionsText(sections), ...footer].join('\n');
+  return [...formatSections(sections), ...footer].join('\n');
 }
 
 /** Formats sections for standard output, with colored diffs if it is a terminal that allows color. */
-export function sectionsText(sections: PlanView['sections']): string[] {
-  const styleLine = (line: string | Line) => {
+export function formatSections(sections: PlanView['sections']): string[] {
+  const styleLine = (line: string | DiffLine) => {
     if (typeof line === 'string') return line;
     const color = COLORS[line.role];
-    return `  ${color === undefined ? detailText(line) : styleText(color, detailText(line), { stream: process.stdout })}`;
+    return `  ${color === undefined ? formatDiffLine(line) : styleText(color, formatDiffLine(line), { stream: process.stdout })}`;
   };
   return sections.flatMap(({ title, lines, more }) => [
     title,

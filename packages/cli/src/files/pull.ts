@@ -1,24 +1,29 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { ColonnadeError, type FileRecord, quantity } from '@colonnade/contracts';
+import { ColonnadeError, type FileRecord, formatQuantity } from '@colonnade/contracts';
 import {
+  computePull,
   type EstateFolder,
+  type FileProblem,
   PARTIAL_FILE,
-  type Problem,
-  pullInto,
   readEstateFolder,
   SETTINGS_FILE,
-  undoesEdits,
+  wouldOverwriteEdits,
 } from '@colonnade/estate-files';
 import { fromPlain, valueToYaml } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT, refusal } from '../errors.ts';
+import { EXIT, refusalError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { download } from './download.ts';
-import { readCommit, readWorkingTree, writeTexts } from './folder.ts';
-import { findChanged } from './git.ts';
-import { describeStored, findSuspects, heldIn, withExported } from './suspects.ts';
+import { downloadEstateRecords } from './download.ts';
+import { readCommit, readWorkingTree, writeFolderTexts } from './folder.ts';
+import { findChangedFiles } from './git.ts';
+import {
+  createSuspectMatcher,
+  describeStoredSuspect,
+  findSuspectedSecrets,
+  withExportedPlainPaths,
+} from './suspects.ts';
 
 const MAX_FILES_LISTED = 20;
 const PARTIAL_TEXT = `These files hold only part of the estate, so \`colonnade render\` refuses them.
@@ -45,18 +50,18 @@ export const pullCommand = defineCommand({
   async run(session, { args: { folder }, options }) {
     const { texts, problems } = readWorkingTree(folder);
     const files = readEstateFolder(texts);
-    const refuse = (pullProblems: readonly Problem[]) => refusePull(session, folder, pullProblems);
+    const refuse = (pullProblems: readonly FileProblem[]) => refusePull(session, folder, pullProblems);
     if (problems.length + files.problems.length > 0) return await refuse([...problems, ...files.problems]);
     const { settings } = files;
     const repository = options.repository ?? settings?.repository;
     if (repository !== (settings?.repository ?? repository))
-      throw refusal(
+      throw refusalError(
         `${folder} belongs to the repository ${settings?.repository}; pull ${repository} into another folder`,
       );
 
-    const { head, records } = await download(session, repository, settings?.seen);
+    const { head, records } = await downloadEstateRecords(session, repository, settings?.seen);
     if (await reportSuspectedSecrets(session, folder, records, files)) return EXIT.refused;
-    const pulled = pullInto(texts, files, records, {
+    const pulled = computePull(texts, files, records, {
       repository,
       seen: head.seen,
       drifted: head.drifted === true,
@@ -73,7 +78,7 @@ export const pullCommand = defineCommand({
     const isPartial = await ownsPartialEstate(session, repository);
     if (isPartial !== existsSync(path.join(folder, PARTIAL_FILE)))
       pulled.texts.set(PARTIAL_FILE, isPartial ? PARTIAL_TEXT : undefined);
-    writeTexts(folder, pulled.texts);
+    writeFolderTexts(folder, pulled.texts);
     await printPullSummary(session, folder, pulled.texts, head.seen);
     return EXIT.ok;
   },
@@ -88,7 +93,7 @@ async function ownsPartialEstate({ api }: Session, repository: string | undefine
 async function refusePull(
   { out, json }: Session,
   folder: string,
-  problems: readonly Problem[],
+  problems: readonly FileProblem[],
 ): Promise<number> {
   if (json)
     await out.json(
@@ -113,17 +118,17 @@ async function reportSuspectedSecrets(
   files: EstateFolder,
 ) {
   const { out, json } = session;
-  const settings = withExported(files.settings, records);
-  const isInFiles = heldIn(files.records.map(({ record }) => record));
+  const settings = withExportedPlainPaths(files.settings, records);
+  const isInFiles = createSuspectMatcher(files.records.map(({ record }) => record));
   const { refused = [], allowed = [] } = Object.groupBy(
-    records.flatMap((record) => findSuspects(record, settings)),
+    records.flatMap((record) => findSuspectedSecrets(record, settings)),
     (suspect) => (suspect.named === undefined || isInFiles(suspect) ? 'allowed' : 'refused'),
   );
-  for (const warning of new Set(allowed.map(describeStored))) out.note(`warning: ${warning}`);
+  for (const warning of new Set(allowed.map(describeStoredSuspect))) out.note(`warning: ${warning}`);
   const paths = [...new Set(refused.flatMap(({ named }) => named ?? []))].sort();
   if (paths.length === 0) return false;
   out.note(
-    `Nothing was written, because ${quantity(paths.length, 'plain value looks', 'plain values look')} like a secret.`,
+    `Nothing was written, because ${formatQuantity(paths.length, 'plain value looks', 'plain values look')} like a secret.`,
   );
   out.note(
     `Encrypt each secret with "colonnade pillar seal". List the other paths in ${path.join(folder, SETTINGS_FILE)}:`,
@@ -157,7 +162,7 @@ async function protectUnappliedEdits(
     repository === undefined
       ? { applied: null }
       : await session.api().call('GET /repositories/:id', { params: { id: repository } });
-  const edited = await findChanged(folder, applied?.commit ?? 'HEAD');
+  const edited = await findChangedFiles(folder, applied?.commit ?? 'HEAD');
   if (applied === null) {
     const replaced = changed.filter((file) => texts.has(file));
     const unsaved = edited === undefined ? replaced : [...new Set(replaced).intersection(new Set(edited))];
@@ -174,13 +179,13 @@ async function protectUnappliedEdits(
   if (atRisk.length === 0) return;
   const committed = (await readCommit(folder, applied.commit)).texts;
   const getVersions = (file: string) => [committed.get(file), texts.get(file), pulled.get(file)] as const;
-  const differing = atRisk.filter((file) => undoesEdits(file, getVersions(file)));
+  const differing = atRisk.filter((file) => wouldOverwriteEdits(file, getVersions(file)));
   if (differing.length === 0) return;
   // Sealing purges the plain value, so only the user can tell whether it came from an earlier pull or from an edit.
   const isPossiblySealed =
     hasDrifted &&
     getSeenClock(committed) !== getSeenClock(texts) &&
-    !differing.some((file) => undoesEdits(file, getVersions(file), { exceptSealed: true }));
+    !differing.some((file) => wouldOverwriteEdits(file, getVersions(file), { exceptSealed: true }));
   if (isPossiblySealed && (yes || canAsk()))
     return await confirm(
       `replace plain values in ${formatFileList(differing)} that are now secrets, and lose any edits to them`,
@@ -225,5 +230,5 @@ async function printPullSummary(
     rows.slice(0, MAX_FILES_LISTED).map(([verb = '', file = '']) => [verb, path.join(folder, file)]),
   );
   if (rows.length > MAX_FILES_LISTED)
-    await out.line(`and ${quantity(rows.length - MAX_FILES_LISTED, 'more file')}`);
+    await out.line(`and ${formatQuantity(rows.length - MAX_FILES_LISTED, 'more file')}`);
 }

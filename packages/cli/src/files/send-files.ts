@@ -7,35 +7,40 @@ import {
   decodeTree,
   encodeOrdered,
   type FileRecord,
-  type FilesHead,
+  type FilesHeader,
   LIMITS,
   type Plan,
-  tolerant,
+  toTolerantSchema,
   zFileRecord,
   zPlan,
 } from '@colonnade/contracts';
-import { type EstateFolder, type Problem, readEstateFolder, SETTINGS_FILE } from '@colonnade/estate-files';
+import {
+  type EstateFolder,
+  type FileProblem,
+  readEstateFolder,
+  SETTINGS_FILE,
+} from '@colonnade/estate-files';
 import { parsePath } from '@colonnade/value/outline';
-import { refusal } from '../errors.ts';
+import { refusalError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
-import { download } from './download.ts';
+import { downloadEstateRecords } from './download.ts';
 import type { FolderTexts } from './folder.ts';
 import { isAncestor, readHead } from './git.ts';
-import { currentNotes } from './notes.ts';
-import type { PlacedPlan } from './plan-view.ts';
+import { filterRelevantNotes } from './notes.ts';
+import type { LocatedPlan } from './plan-view.ts';
 import {
-  describeDrifted,
-  describeNew,
-  describeStored,
-  describeUnsealed,
-  findSuspects,
-  heldIn,
+  createSuspectMatcher,
+  describeDriftedSuspect,
+  describeNewSuspect,
+  describeStoredSuspect,
+  describeUnsealedValue,
+  findSuspectedSecrets,
   replacesSecret,
-  type Suspect,
-  withExported,
+  type SuspectedSecret,
+  withExportedPlainPaths,
 } from './suspects.ts';
-import { noteUnsealed, refuseUnsealed } from './unsealed.ts';
+import { listUnsealedNotes, listUnsealedProblems } from './unsealed.ts';
 
 /** A folder's files after all the checks that can run without a server. */
 export type CheckedFiles = EstateFolder & {
@@ -58,22 +63,27 @@ export function checkFiles(folder: string, { texts, problems }: FolderTexts, lab
       inner === undefined
         ? `"colonnade pull ${folder}" writes the files of an estate`
         : `did you mean ${inner}?`;
-    throw refusal(`${label} has no ${SETTINGS_FILE}; ${advice}`);
+    throw refusalError(`${label} has no ${SETTINGS_FILE}; ${advice}`);
   }
   const files = readEstateFolder(texts);
   // A failed checkout or a mistyped command can leave only estate.yaml, and max_deletions wouldn't stop a small estate
   // from being wiped.
   if (texts.size === 1 && problems.length === 0)
-    throw refusal(
+    throw refusalError(
       `${label} has no files besides ${SETTINGS_FILE}; restore the files, or write one with "pillars: {}"`,
     );
   const allProblems = [...problems, ...files.problems];
   if (allProblems.length === 0 && files.records.length >= LIMITS.importRecords)
-    throw refusal(
+    throw refusalError(
       `${label} has ${files.records.length} records, but a plan must have fewer than ${LIMITS.importRecords}`,
     );
   const records = files.records.map(({ record }) => record);
-  return { ...files, settings: withExported(files.settings, records), folder, problems: allProblems };
+  return {
+    ...files,
+    settings: withExportedPlainPaths(files.settings, records),
+    folder,
+    problems: allProblems,
+  };
 }
 
 function findEstateInside(folder: string): string | undefined {
@@ -86,18 +96,18 @@ function findEstateInside(folder: string): string | undefined {
  * Adds a problem for each new or changed plain value that looks like a secret, and a note for each one that is already
  * stored. The comparison is made here, so that a new value never leaves this machine.
  */
-export async function checkSuspects(session: Session, files: CheckedFiles): Promise<CheckedFiles> {
+export async function checkSuspectedSecrets(session: Session, files: CheckedFiles): Promise<CheckedFiles> {
   const { records, settings, notes } = files;
   const suspects = records.flatMap(({ record, file, line }) =>
-    findSuspects(record, settings).map((suspect) => ({ suspect, record, file, line })),
+    findSuspectedSecrets(record, settings).map((suspect) => ({ suspect, record, file, line })),
   );
   if (suspects.length === 0) return files;
-  const stored = await download(session, settings?.repository, settings?.seen);
-  const isStored = heldIn(stored.records);
+  const stored = await downloadEstateRecords(session, settings?.repository, settings?.seen);
+  const isStored = createSuspectMatcher(stored.records);
   const report = (
     alreadyStored: boolean,
-    describe: (suspect: Suspect, record: FileRecord) => string,
-  ): Problem[] => {
+    describe: (suspect: SuspectedSecret, record: FileRecord) => string,
+  ): FileProblem[] => {
     const matches = suspects.filter(({ suspect }) => isStored(suspect) === alreadyStored);
     const byLocation = new Map(matches.map((match) => [`${match.file} ${match.suspect.path}`, match]));
     return Array.from(byLocation.values(), ({ suspect, record, file, line }) => ({
@@ -106,19 +116,21 @@ export async function checkSuspects(session: Session, files: CheckedFiles): Prom
       reason: describe(suspect, record),
     }));
   };
-  const describeRefused = (suspect: Suspect, record: FileRecord) =>
-    replacesSecret(stored.records, record, suspect) ? describeUnsealed(suspect) : describeNew(suspect);
+  const describeRefused = (suspect: SuspectedSecret, record: FileRecord) =>
+    replacesSecret(stored.records, record, suspect)
+      ? describeUnsealedValue(suspect)
+      : describeNewSuspect(suspect);
   const hasDrifted = stored.head.drifted === true && settings?.seen !== undefined;
   return {
     ...files,
-    problems: report(false, hasDrifted ? describeDrifted : describeRefused),
-    notes: [...notes, ...report(true, describeStored)],
+    problems: report(false, hasDrifted ? describeDriftedSuspect : describeRefused),
+    notes: [...notes, ...report(true, describeStoredSuspect)],
     hasDrifted,
   };
 }
 
 /** Presents the errors in invalid files as a plan, without contacting the server. */
-export function planForInvalidFiles({ folder, problems, hasDrifted }: CheckedFiles): PlacedPlan {
+export function buildInvalidFilesPlan({ folder, problems, hasDrifted }: CheckedFiles): LocatedPlan {
   return {
     problems: problems.slice(0, MAX_PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
       code: hasDrifted ? 'drift' : 'invalid',
@@ -131,7 +143,10 @@ export function planForInvalidFiles({ folder, problems, hasDrifted }: CheckedFil
 }
 
 /** Returns the repository's last applied commit, or undefined if there is none or the files have no repository. */
-export async function readApplied(session: Session, { settings }: CheckedFiles): Promise<string | undefined> {
+export async function fetchAppliedCommit(
+  session: Session,
+  { settings }: CheckedFiles,
+): Promise<string | undefined> {
   const id = settings?.repository;
   return id === undefined
     ? undefined
@@ -143,7 +158,7 @@ export async function readApplied(session: Session, { settings }: CheckedFiles):
  * @param afterOption the commit given with --after
  * @throws ColonnadeError `precondition_failed` | `misconfigured`
  */
-export async function requireDescent(
+export async function requireHeadDescendsFrom(
   folder: string,
   appliedCommit: string | undefined,
   afterOption: string | undefined,
@@ -167,9 +182,9 @@ export async function requireDescent(
 export async function sendFiles(
   session: Session,
   files: CheckedFiles,
-  { check, ...commits }: Pick<FilesHead, 'commit' | 'after'> & { check?: boolean },
+  { check, ...commits }: Pick<FilesHeader, 'commit' | 'after'> & { check?: boolean },
   apply?: { confirm: string | undefined },
-): Promise<PlacedPlan & Plan> {
+): Promise<LocatedPlan & Plan> {
   using progress = createProgress();
   progress.say(`${apply === undefined ? 'comparing' : 'applying'} ${files.records.length} records`);
   const body = Readable.toWeb(
@@ -179,7 +194,7 @@ export async function sendFiles(
   const response = await (apply === undefined
     ? session.api().upload('POST /estate-files/plan', { ...request, query: check ? { check: 'true' } : {} })
     : session.api().upload('POST /estate-files/apply', { ...request, query: apply }));
-  const plan = decodeTree(tolerant(zPlan), response);
+  const plan = decodeTree(toTolerantSchema(zPlan), response);
   const problems = plan.problems.map(({ line, ...problem }, i) => {
     const field = parsePath(plan.outcome?.problem_fields?.[i] ?? '');
     // Line numbers start at 1, and line 1 is the head record.
@@ -188,20 +203,20 @@ export async function sendFiles(
       ? problem
       : { ...problem, file: path.join(files.folder, source.file), line: source.line(field) };
   });
-  const notes = currentNotes(files, plan).map(
+  const notes = filterRelevantNotes(files, plan).map(
     ({ file, line, reason }) => `${path.join(files.folder, file)}:${line}: ${reason}`,
   );
-  const unsealed = apply === undefined ? refuseUnsealed(plan, files).slice(0, MAX_PROBLEMS_SHOWN) : [];
+  const unsealed = apply === undefined ? listUnsealedProblems(plan, files).slice(0, MAX_PROBLEMS_SHOWN) : [];
   return {
     ...plan,
     problems: [...unsealed, ...problems],
-    notes: [...plan.notes, ...[...noteUnsealed(plan, files), ...notes].slice(0, MAX_PROBLEMS_SHOWN)],
+    notes: [...plan.notes, ...[...listUnsealedNotes(plan, files), ...notes].slice(0, MAX_PROBLEMS_SHOWN)],
   };
 }
 
 function* encodeRecordLines(
   { settings = {}, records }: CheckedFiles,
-  commits: Pick<FilesHead, 'commit' | 'after'>,
+  commits: Pick<FilesHeader, 'commit' | 'after'>,
 ): Generator<Buffer> {
   const { repository, seen = 0, max_deletions, drop_generated, moved } = settings;
   const head = {

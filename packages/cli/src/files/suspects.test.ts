@@ -4,18 +4,23 @@ import { test } from 'node:test';
 import { type FileRecord, SECRET_MASK } from '@colonnade/contracts';
 import { readEstateFolder } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
-import { markerOf } from '@colonnade/value/outline';
+import { createMarker } from '@colonnade/value/outline';
 import { looksSecret } from '../host/secret-guess.ts';
-import { concealSuspects } from './conceal.ts';
-import { planMarkdown } from './plan-markdown.ts';
-import { viewPlan } from './plan-view.ts';
-import { findSuspects, heldIn, replacesSecret, withExported } from './suspects.ts';
-import { noteUnsealed, refuseUnsealed } from './unsealed.ts';
+import { createConcealPredicate } from './conceal.ts';
+import { formatPlanMarkdown } from './plan-markdown.ts';
+import { buildPlanView } from './plan-view.ts';
+import {
+  createSuspectMatcher,
+  findSuspectedSecrets,
+  replacesSecret,
+  withExportedPlainPaths,
+} from './suspects.ts';
+import { listUnsealedNotes, listUnsealedProblems } from './unsealed.ts';
 
 const pillar = (name: string, value: object) =>
   ({ kind: 'pillar', name, form: fromPlain(value) }) as FileRecord;
 const findSuspectPaths = (name: string, value: object, not_secret: string[] = []) =>
-  findSuspects(pillar(name, value), { not_secret }).map(({ path, named }) => [path, named]);
+  findSuspectedSecrets(pillar(name, value), { not_secret }).map(({ path, named }) => [path, named]);
 
 test('the CLI guesses the same secrets as the Salt export', () => {
   const file = new URL('../../../../infra/salt/test/secret-guesses.json', import.meta.url);
@@ -63,9 +68,9 @@ test('the values that an export was told to leave plain are not asked about agai
     'db:users:0:token',
   ]);
   const findRemaining = (id: string) =>
-    findSuspects(
+    findSuspectedSecrets(
       db,
-      withExported({}, [{ ...plainPathsPillar, scope: { kind: 'collection', id } } as FileRecord]),
+      withExportedPlainPaths({}, [{ ...plainPathsPillar, scope: { kind: 'collection', id } } as FileRecord]),
     ).map(({ path }) => path);
   assert.deepEqual(findRemaining('m1.00-plain'), ['db:token']);
   assert.equal(findRemaining('web').length, 4);
@@ -74,17 +79,17 @@ test('the values that an export was told to leave plain are not asked about agai
 test('a remembered position in a list covers no other value', () => {
   const plainPathsPillar = pillar('colonnade_plain', ['db:0']);
   const scope = { kind: 'collection', id: 'm1.00-plain' };
-  const settings = withExported({}, [{ ...plainPathsPillar, scope } as FileRecord]);
+  const settings = withExportedPlainPaths({}, [{ ...plainPathsPillar, scope } as FileRecord]);
   const findRemaining = (value: object) =>
-    findSuspects(pillar('db', value), settings).map(({ text }) => text);
+    findSuspectedSecrets(pillar('db', value), settings).map(({ text }) => text);
   assert.deepEqual(findRemaining([{ password: 'a' }, { password: 'b' }]), ['b']);
   assert.deepEqual(findRemaining({ password: 'c' }), ['c']);
 });
 
 test('a value counts as stored only with the same path and text', () => {
-  const isStored = heldIn([pillar('db', { passwords: ['one'], token: 'two' })]);
+  const isStored = createSuspectMatcher([pillar('db', { passwords: ['one'], token: 'two' })]);
   const edited = pillar('db', { passwords: ['new', 'one'], token: 'one' });
-  assert.deepEqual(findSuspects(edited, {}).map(isStored), [false, true, false]);
+  assert.deepEqual(findSuspectedSecrets(edited, {}).map(isStored), [false, true, false]);
 });
 
 test('Markdown shows neither likely secrets, nor their old values, nor their copies', () => {
@@ -110,8 +115,8 @@ test('Markdown shows neither likely secrets, nor their old values, nor their cop
     },
   };
   const records = [{ record: pillar('db', { password: 'hunter"kept' }), file: 'base.yaml', line: () => 1 }];
-  const shouldConceal = concealSuspects(plan, { records, settings: { not_secret: ['db:api_key'] } });
-  const markdown = planMarkdown(viewPlan(plan, { values: true, conceals: shouldConceal }));
+  const shouldConceal = createConcealPredicate(plan, { records, settings: { not_secret: ['db:api_key'] } });
+  const markdown = formatPlanMarkdown(buildPlanView(plan, { values: true, conceals: shouldConceal }));
   assert.doesNotMatch(markdown, /hunter/u);
   assert.equal(markdown.match(/not shown: looks like a secret/gu)?.length, 4);
   assert.match(markdown, /"listed-1" -> "listed-2".*1 -> 2.*shop-1/su);
@@ -128,8 +133,8 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
   const plan = {
     problems: [],
     changes: [
-      { ...change, path: 'db:root', before: markerOf('!generate', 'password'), after: 'hunter-1' },
-      { ...change, path: 'db:peers:0', before: markerOf('!sealed', '89b8207d6f38'), after: 'hunter-2' },
+      { ...change, path: 'db:root', before: createMarker('!generate', 'password'), after: 'hunter-1' },
+      { ...change, path: 'db:peers:0', before: createMarker('!sealed', '89b8207d6f38'), after: 'hunter-2' },
       { ...change, op: 'create' as const, path: 'override', after: 'hunter-3', secret: false },
     ],
     effects: {
@@ -143,37 +148,45 @@ test('a plain value that replaces a secret is refused and left out of Markdown, 
     },
   };
   const files = buildShopFiles('root: hunter-1');
-  const problems = refuseUnsealed(plan, files);
+  const problems = listUnsealedProblems(plan, files);
   assert.deepEqual(
     problems.map(({ code, file, line }) => [code, file, line]),
     [['generated', 'estate/collections/shop.yaml', 4]],
   );
-  const shouldConceal = concealSuspects(plan, files);
-  const markdown = planMarkdown(viewPlan({ ...plan, problems }, { values: true, conceals: shouldConceal }));
+  const shouldConceal = createConcealPredicate(plan, files);
+  const markdown = formatPlanMarkdown(
+    buildPlanView({ ...plan, problems }, { values: true, conceals: shouldConceal }),
+  );
   assert.match(markdown, /db:root replaces a secret with a plain value.*git's history/u);
   assert.match(markdown, /override .*\(no longer encrypted\)/u);
   assert.doesNotMatch(markdown, /hunter/u);
-  assert.deepEqual(refuseUnsealed(plan, { ...files, settings: { not_secret: ['db:root'] } }), []);
+  assert.deepEqual(listUnsealedProblems(plan, { ...files, settings: { not_secret: ['db:root'] } }), []);
   const droppingFiles = { ...files, settings: { drop_generated: ['db:root'] } };
-  assert.deepEqual(refuseUnsealed(plan, droppingFiles), []);
-  assert.deepEqual(noteUnsealed(plan, files), []);
+  assert.deepEqual(listUnsealedProblems(plan, droppingFiles), []);
+  assert.deepEqual(listUnsealedNotes(plan, files), []);
   for (const allowingFiles of [droppingFiles, { ...files, settings: { not_secret: ['db:root'] } }])
     assert.match(
-      noteUnsealed(plan, allowingFiles).join(),
+      listUnsealedNotes(plan, allowingFiles).join(),
       /^db:root in collection shop .* will be stored unencrypted/u,
     );
-  const allowedView = viewPlan(plan, { values: true, conceals: concealSuspects(plan, droppingFiles) });
-  assert.doesNotMatch(planMarkdown(allowedView), /hunter/u);
-  assert.deepEqual(refuseUnsealed({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files), []);
+  const allowedView = buildPlanView(plan, {
+    values: true,
+    conceals: createConcealPredicate(plan, droppingFiles),
+  });
+  assert.doesNotMatch(formatPlanMarkdown(allowedView), /hunter/u);
+  assert.deepEqual(
+    listUnsealedProblems({ ...plan, problems: [{ code: 'drift', detail: 'sealed' }] }, files),
+    [],
+  );
 });
 
 test('a stored secret can be made public with a warning, unless the new value looks random', () => {
   const checkReplacement = (after: string) => {
-    const before = markerOf('!secret', null);
+    const before = createMarker('!secret', null);
     const change = { op: 'update', kind: 'pillar', scope: 'collection shop', secret: true } as const;
     const plan = { problems: [], changes: [{ ...change, path: 'db:login', before, after }] };
     const files = buildShopFiles(`login: ${after}`);
-    return [refuseUnsealed(plan, files).length, noteUnsealed(plan, files).length];
+    return [listUnsealedProblems(plan, files).length, listUnsealedNotes(plan, files).length];
   };
   assert.deepEqual(checkReplacement('shop'), [0, 1]);
   assert.deepEqual(checkReplacement('live_Hq7nD4sYc1Jf6XeA'), [1, 0]);
@@ -182,7 +195,7 @@ test('a stored secret can be made public with a warning, unless the new value lo
 
 test('a suspect has the line of its field, and is compared with the stored secret at its path', () => {
   const { record, line } = buildShopFiles('password: hunter').records.at(-1) ?? assert.fail();
-  const suspect = findSuspects(record, undefined)[0] ?? assert.fail();
+  const suspect = findSuspectedSecrets(record, undefined)[0] ?? assert.fail();
   const replaces = (db: string) =>
     replacesSecret(
       buildShopFiles(db).records.map((entry) => entry.record),

@@ -1,11 +1,11 @@
-import { type FileRecord, MERGE_OPTIONS, matchesGlob, nameScope } from '@colonnade/contracts';
-import { SETTINGS_FILE, type Settings } from '@colonnade/estate-files';
+import { type FileRecord, formatFileScope, MERGE_OPTIONS_PILLAR, matchesGlob } from '@colonnade/contracts';
+import { type FolderSettings, SETTINGS_FILE } from '@colonnade/estate-files';
 import type { Value } from '@colonnade/value';
-import { findField, tagOf, writeReference } from '@colonnade/value/outline';
-import { suspectedScalars } from '../host/likely-secrets.ts';
+import { findField, formatReference, getMarkerTag } from '@colonnade/value/outline';
+import { findSuspectedScalars } from '../host/likely-secrets.ts';
 
 /** A plain value that looks like a secret. */
-export type Suspect = {
+export type SuspectedSecret = {
   path: string;
   text: string;
   /** The keys within the pillar. `*` represents any list item. */
@@ -18,26 +18,34 @@ export type Suspect = {
 const SECRET_KEY_PATTERN = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 
 /** Finds the plain values that look like secrets, unless `not_secret` lists the path or one of its parents. */
-export function findSuspects(record: FileRecord, settings: Settings | undefined): Suspect[] {
+export function findSuspectedSecrets(
+  record: FileRecord,
+  settings: FolderSettings | undefined,
+): SuspectedSecret[] {
   // The keys of the merge options are the names of other pillars, such as `app_secrets`.
-  if (record.kind !== 'pillar' || record.name === MERGE_OPTIONS) return [];
-  return suspectedScalars([record.name], record.form).flatMap(({ steps, exact, text }) => {
+  if (record.kind !== 'pillar' || record.name === MERGE_OPTIONS_PILLAR) return [];
+  return findSuspectedScalars([record.name], record.form).flatMap(({ steps, exact, text }) => {
     const keys = [record.name, ...steps];
-    const paths = keys.map((_, length) => writeReference(record.name, steps.slice(0, length)));
+    const paths = keys.map((_, length) => formatReference(record.name, steps.slice(0, length)));
     const spellings = [exact, steps.filter((step) => step !== '*')].flatMap((variant) =>
-      variant.map((_, index) => writeReference(record.name, variant.slice(0, index + 1))),
+      variant.map((_, index) => formatReference(record.name, variant.slice(0, index + 1))),
     );
-    if ([...paths, ...spellings].some((path) => isListed(path, settings))) return [];
+    if ([...paths, ...spellings].some((path) => isListedAsNotSecret(path, settings))) return [];
     const secretKeyPath = paths[keys.findIndex((key) => SECRET_KEY_PATTERN.test(String(key)))];
-    return { path: writeReference(record.name, steps), text, field: steps.map(String), named: secretKeyPath };
+    return {
+      path: formatReference(record.name, steps),
+      text,
+      field: steps.map(String),
+      named: secretKeyPath,
+    };
   });
 }
 
 /** Adds the paths that `plain=` of `colonnade.export` has stored, so that nobody has to list them again. */
-export function withExported(
-  settings: Settings | undefined,
+export function withExportedPlainPaths(
+  settings: FolderSettings | undefined,
   records: readonly FileRecord[],
-): Settings | undefined {
+): FolderSettings | undefined {
   const globs = records.flatMap((record) => {
     if (record.kind !== 'pillar' || record.name !== 'colonnade_plain' || !Array.isArray(record.form))
       return [];
@@ -49,20 +57,22 @@ export function withExported(
   return { ...settings, not_secret: [...new Set([...(settings?.not_secret ?? []), ...globs])] };
 }
 
-export function isListed(path: string, settings: Settings | undefined): boolean {
+export function isListedAsNotSecret(path: string, settings: FolderSettings | undefined): boolean {
   return (settings?.not_secret ?? []).some((glob) => glob === path || matchesGlob(glob, path));
 }
 
 /** Creates a test for whether the records already hold a suspect at its path, in any scope. */
-export function heldIn(records: readonly FileRecord[]): (suspect: Suspect) => boolean {
-  const getKey = ({ path, text }: Suspect) => JSON.stringify([path, text]);
-  const existingKeys = new Set(records.flatMap((record) => findSuspects(record, undefined)).map(getKey));
+export function createSuspectMatcher(records: readonly FileRecord[]): (suspect: SuspectedSecret) => boolean {
+  const getKey = ({ path, text }: SuspectedSecret) => JSON.stringify([path, text]);
+  const existingKeys = new Set(
+    records.flatMap((record) => findSuspectedSecrets(record, undefined)).map(getKey),
+  );
   return (suspect) => existingKeys.has(getKey(suspect));
 }
 
 /** Whether a value is the marker of a stored or generated secret. */
 export function isSecretMarker(value: Value = null): boolean {
-  const tag = tagOf(value);
+  const tag = getMarkerTag(value);
   return tag === '!secret' || tag === '!sealed' || tag === '!generate';
 }
 
@@ -70,14 +80,14 @@ export function isSecretMarker(value: Value = null): boolean {
 export function replacesSecret(
   storedRecords: readonly FileRecord[],
   pillar: FileRecord,
-  { field }: Suspect,
+  { field }: SuspectedSecret,
 ): boolean {
   return storedRecords.some(
     (record) =>
       record.kind === 'pillar' &&
       pillar.kind === 'pillar' &&
       record.name === pillar.name &&
-      nameScope(record.scope) === nameScope(pillar.scope) &&
+      formatFileScope(record.scope) === formatFileScope(pillar.scope) &&
       isSecretMarker(findField(record.form, field)?.value),
   );
 }
@@ -86,21 +96,21 @@ const GIT_HISTORY_ADVICE = "If you have committed it, it stays in git's history,
 const NOT_SECRET_ADVICE = `If it is not a secret, list its path under not_secret in ${SETTINGS_FILE}`;
 
 /** The warning for a value that is allowed through. */
-export function describeStored({ path }: Suspect): string {
+export function describeStoredSuspect({ path }: SuspectedSecret): string {
   return `${path} looks like a secret but is not encrypted. Encrypt it with "colonnade pillar seal", and then pull. ${NOT_SECRET_ADVICE}`;
 }
 
 /** The reason for refusing a value that may only differ because the stored one was changed or sealed by hand. */
-export function describeDrifted({ path }: Suspect): string {
+export function describeDriftedSuspect({ path }: SuspectedSecret): string {
   return `${path} looks like a secret and is not stored with this value. The estate has changed since the last pull, so run "colonnade pull" first`;
 }
 
 /** The reason for refusing a new or changed value. */
-export function describeNew({ path }: Suspect): string {
+export function describeNewSuspect({ path }: SuspectedSecret): string {
   return `${path} looks like a secret but is not encrypted. ${GIT_HISTORY_ADVICE}. Write !generate, or store a secret with "colonnade pillar create --secret" or "colonnade pillar set --field FIELD --secret", and then pull. ${NOT_SECRET_ADVICE}`;
 }
 
 /** The reason for refusing a plain value in the place of a stored secret. */
-export function describeUnsealed({ path }: Pick<Suspect, 'path'>): string {
+export function describeUnsealedValue({ path }: Pick<SuspectedSecret, 'path'>): string {
   return `${path} replaces a secret with a plain value. ${GIT_HISTORY_ADVICE}. Put its !secret or !generate marker back, and change the secret with "colonnade pillar replace" or "colonnade pillar set --field FIELD --secret". ${NOT_SECRET_ADVICE}`;
 }

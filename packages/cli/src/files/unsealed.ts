@@ -1,23 +1,29 @@
 import path from 'node:path';
-import { nameScope, SECRET_MASK } from '@colonnade/contracts';
+import { formatFileScope, SECRET_MASK } from '@colonnade/contracts';
 import type { EstateFolder } from '@colonnade/estate-files';
-import { entriesOf, isMapping, type Value } from '@colonnade/value';
-import type { Sides } from '@colonnade/value/changes';
-import { isMarker, parseReference, type Step, tagOf, writeReference } from '@colonnade/value/outline';
+import { isMapping, orderedEntries, type Value } from '@colonnade/value';
+import type { ChangeSides } from '@colonnade/value/changes';
+import {
+  formatReference,
+  getMarkerTag,
+  isMarker,
+  type PathStep,
+  parseReference,
+} from '@colonnade/value/outline';
 import { looksRandom } from '../host/secret-guess.ts';
-import type { PlacedPlan } from './plan-view.ts';
-import { describeUnsealed, isListed, isSecretMarker } from './suspects.ts';
+import type { LocatedPlan } from './plan-view.ts';
+import { describeUnsealedValue, isListedAsNotSecret, isSecretMarker } from './suspects.ts';
 
 // Finds plain values that take the place of a secret. Markdown leaves them out, whatever their keys.
 
-type UnsealedValue = { steps: Step[]; text: string };
+type UnsealedValue = { steps: PathStep[]; text: string };
 
 /** Lists the plain scalars that a row puts where a secret was. An effect shows that secret as a mask. */
-export function findUnsealed({ before, after }: Sides, { masks = false } = {}): UnsealedValue[] {
+export function findUnsealedValues({ before, after }: ChangeSides, { masks = false } = {}): UnsealedValue[] {
   const visit = (
     previous: Value | undefined,
     current: Value,
-    steps: Step[],
+    steps: PathStep[],
     inSecret: boolean,
   ): UnsealedValue[] => {
     const wasSecret = inSecret || isSecretMarker(previous) || (masks && previous === SECRET_MASK);
@@ -32,9 +38,9 @@ export function findUnsealed({ before, after }: Sides, { masks = false } = {}): 
   return before === undefined ? [] : visit(before, after ?? null, [], false);
 }
 
-function listMembers(value: Value = null): (readonly [Step, Value])[] {
+function listMembers(value: Value = null): (readonly [PathStep, Value])[] {
   if (Array.isArray(value)) return [...value.entries()];
-  return isMapping(value) && !isMarker(value) ? [...entriesOf(value)] : [];
+  return isMapping(value) && !isMarker(value) ? [...orderedEntries(value)] : [];
 }
 
 type Files = Pick<EstateFolder, 'records' | 'settings'> & { folder: string };
@@ -43,14 +49,14 @@ type Files = Pick<EstateFolder, 'records' | 'settings'> & { folder: string };
  * Returns a problem for each plain value that replaces a generated value, or that replaces a secret and looks like
  * another one, unless estate.yaml allows it.
  */
-export function refuseUnsealed(plan: PlacedPlan, files: Files): PlacedPlan['problems'] {
+export function listUnsealedProblems(plan: LocatedPlan, files: Files): LocatedPlan['problems'] {
   return listUnsealed(plan, files)
     .filter(({ isAllowed }) => !isAllowed)
-    .map(({ code, place, field }) => ({ code, ...place, detail: describeUnsealed({ path: field }) }));
+    .map(({ code, place, field }) => ({ code, ...place, detail: describeUnsealedValue({ path: field }) }));
 }
 
 /** Returns a note for each other plain value that replaces a secret. */
-export function noteUnsealed(plan: PlacedPlan, files: Files): string[] {
+export function listUnsealedNotes(plan: LocatedPlan, files: Files): string[] {
   return listUnsealed(plan, files)
     .filter(({ isAllowed }) => isAllowed)
     .map(
@@ -60,29 +66,31 @@ export function noteUnsealed(plan: PlacedPlan, files: Files): string[] {
 }
 
 /** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
-function listUnsealed({ changes = [], problems }: PlacedPlan, { folder, records, settings }: Files) {
+function listUnsealed({ changes = [], problems }: LocatedPlan, { folder, records, settings }: Files) {
   // The value may have been sealed since the last pull, and then the advice is to pull.
   if (problems.some(({ code }) => code === 'drift')) return [];
   return changes.flatMap((row) => {
-    const unsealedValues = row.kind === 'pillar' ? findUnsealed(row) : [];
+    const unsealedValues = row.kind === 'pillar' ? findUnsealedValues(row) : [];
     if (unsealedValues.length === 0) return [];
     const { name, keys } = parseReference(row.path);
     // The server refuses to drop a generated value too, and that refusal has its own exit code.
-    const code: 'generated' | 'invalid' = tagOf(row.before ?? null) === '!generate' ? 'generated' : 'invalid';
+    const code: 'generated' | 'invalid' =
+      getMarkerTag(row.before ?? null) === '!generate' ? 'generated' : 'invalid';
     const source = records.find(
       ({ record }) =>
-        record.kind === 'pillar' && record.name === name && nameScope(record.scope) === row.scope,
+        record.kind === 'pillar' && record.name === name && formatFileScope(record.scope) === row.scope,
     );
     return unsealedValues.flatMap(({ steps, text }) => {
       const field = [...keys, ...steps];
-      const fullPath = writeReference(name, field);
+      const fullPath = formatReference(name, field);
       if (/:\d+(?::|$)/u.test(fullPath)) return [];
-      const paths = [...field.map((_, length) => writeReference(name, field.slice(0, length))), fullPath];
+      const paths = [...field.map((_, length) => formatReference(name, field.slice(0, length))), fullPath];
       // A value that looks like a secret by its key or its form has been refused before the plan was requested.
       const isAllowed =
         (code === 'invalid' && !looksRandom(text)) ||
         paths.some(
-          (candidate) => isListed(candidate, settings) || settings?.drop_generated?.includes(candidate),
+          (candidate) =>
+            isListedAsNotSecret(candidate, settings) || settings?.drop_generated?.includes(candidate),
         );
       const location = source && {
         file: path.join(folder, source.file),

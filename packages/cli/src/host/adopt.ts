@@ -1,5 +1,5 @@
 import { ADOPT_OPTIONS } from '../adopt/options.ts';
-import { defineCommand, type Given } from '../command.ts';
+import { type CommandInput, defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { REASON_OPTION } from '../reason.ts';
 
@@ -40,7 +40,7 @@ export const adoptCommand = defineCommand({
 
 function assertNoConflictingOptions(
   option: string,
-  options: Given['options'],
+  options: CommandInput['options'],
   incompatibleOptions: readonly string[],
 ): void {
   const conflictingOption = incompatibleOptions.find((name) => options[name] !== undefined);

@@ -1,17 +1,17 @@
 import { readFile } from 'node:fs/promises';
 import { compilePolicy, type LoadedPolicy, loadPolicy } from '@colonnade/audit/policy';
 import {
+  createPolicyFilter,
   type EventFilter,
-  filterBy,
   type ParsedEvent,
-  readMessage,
+  parseAuditMessage,
   readRawLines,
 } from '@colonnade/audit-log';
 import { ColonnadeError } from '@colonnade/contracts';
-import { refuseFile, usageError } from '../errors.ts';
+import { createFileErrorHandler, usageError } from '../errors.ts';
 
 /** @throws ColonnadeError `misconfigured` if the file is unreadable or the policy is invalid */
-export async function readPolicy(file: string): Promise<LoadedPolicy> {
+export async function readAuditPolicy(file: string): Promise<LoadedPolicy> {
   try {
     return loadPolicy(await readFile(file), { strict: false });
   } catch (cause) {
@@ -24,16 +24,16 @@ export async function readPolicy(file: string): Promise<LoadedPolicy> {
  * Builds a filter that applies a backend's policy the way audit-sink does.
  * @param file the policy, or undefined to let everything through
  * @param warn receives the policy's warnings
- * @throws the same errors as `readPolicy`
+ * @throws the same errors as `readAuditPolicy`
  */
-export async function readFilter(
+export async function readPolicyFilter(
   file: string | undefined,
   warn: (text: string) => void,
 ): Promise<EventFilter | undefined> {
   if (file === undefined) return undefined;
-  const { policy, warnings } = await readPolicy(file);
+  const { policy, warnings } = await readAuditPolicy(file);
   for (const warning of warnings) warn(`audit policy ${file}: ${warning}`);
-  return filterBy(compilePolicy(policy));
+  return createPolicyFilter(compilePolicy(policy));
 }
 
 export type LoggedEvent = { event: ParsedEvent; bytes: Uint8Array };
@@ -57,14 +57,14 @@ export async function* readEventFiles(
         // `trim` also removes a byte order mark.
         const text = start === -1 ? '' : bytes.toString('utf8', start).trim();
         if (line === 1) requireJsonLines(file, text);
-        for (const result of text === '' ? [] : readMessage(Buffer.from(text))) {
+        for (const result of text === '' ? [] : parseAuditMessage(Buffer.from(text))) {
           if (result.ok) yield result;
           else onUnreadable(`${file}:${line}: ${result.detail}`);
         }
       }
     } catch (error) {
       if (error instanceof ColonnadeError) throw error;
-      refuseFile(file)(error as NodeJS.ErrnoException);
+      createFileErrorHandler(file)(error as NodeJS.ErrnoException);
     }
   }
 }

@@ -1,29 +1,29 @@
 import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import {
-  createMatcher,
-  type FindOptions,
+  createEventMatcher,
+  type FindEventsOptions,
   findEvents,
-  listReadable,
+  listReadableLogParts,
   type ParsedEvent,
   readRawLines,
 } from '@colonnade/audit-log';
 import {
   createListSender,
-  createReloadingPoster,
+  createReloadingWebhookClient,
   createThrottle,
-  type ReloadingPoster,
+  type ReloadingWebhookClient,
   type SendList,
 } from '@colonnade/audit-webhook';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { poll } from '@colonnade/service-kit/retry';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT, refuseFile, usageError } from '../errors.ts';
-import { secondsIfGiven, TIME_OPTIONS } from '../terminal/option-values.ts';
+import { createFileErrorHandler, EXIT, usageError } from '../errors.ts';
+import { parseOptionalSeconds, TIME_OPTIONS } from '../terminal/option-values.ts';
 import { createProgress, type Output } from '../terminal/output.ts';
-import { type LoggedEvent, readEventFiles, readFilter, requireJsonLines } from './audit-files.ts';
-import { LOG_OPTION, logPath, readQuery, skippedNote } from './audit-log.ts';
+import { type LoggedEvent, readEventFiles, readPolicyFilter, requireJsonLines } from './audit-files.ts';
+import { describeSkippedLines, LOG_OPTION, parseAuditQuery, resolveAuditLogPath } from './audit-log.ts';
 
 const BATCH_LIMITS = { events: 200, bytes: 4 * 1024 * 1024 };
 const MAX_ATTEMPTS = 5;
@@ -41,7 +41,7 @@ type ImportJob = {
   note(text: string): void;
 };
 
-export const auditImport = defineCommand({
+export const auditImportCommand = defineCommand({
   path: 'audit import',
   summary: 'fill gaps in the audit log from a kube-apiserver’s own log',
   details:
@@ -75,14 +75,17 @@ export const auditImport = defineCommand({
       throw usageError(
         'specify --webhook-config with the kubeconfig that the API server uses to reach audit-sink, or use --dry-run',
       );
-    const waitMs = Number(secondsIfGiven('wait', options.wait) ?? 60n) * 1000;
-    const isInTimeRange = createMatcher(readQuery(options, Date.now()));
-    const filter = await readFilter(options.policy ?? (env.AUDIT_LOG_POLICY_FILE || undefined), out.note);
-    using poster = config === undefined ? undefined : createReloadingPoster(config, () => {});
+    const waitMs = Number(parseOptionalSeconds('wait', options.wait) ?? 60n) * 1000;
+    const isInTimeRange = createEventMatcher(parseAuditQuery(options, Date.now()));
+    const filter = await readPolicyFilter(
+      options.policy ?? (env.AUDIT_LOG_POLICY_FILE || undefined),
+      out.note,
+    );
+    using poster = config === undefined ? undefined : createReloadingWebhookClient(config, () => {});
     using progress = createProgress();
     const job: ImportJob = {
       files: args.file,
-      log: logPath(options, env),
+      log: resolveAuditLogPath(options, env),
       missing: new Set(),
       signal,
       say: progress.say,
@@ -92,7 +95,7 @@ export const auditImport = defineCommand({
     await requireComparable(job);
     const unreadable = await collectKeys(job, (event) => isInTimeRange(event) && filter?.(event) !== 'None');
     const compared = job.missing.size;
-    await removeLoggedEvents(job, { onSkipped: (skipped) => out.note(skippedNote(skipped)) });
+    await removeLoggedEvents(job, { onSkipped: (skipped) => out.note(describeSkippedLines(skipped)) });
     const missing = job.missing.size;
     const { rows, ...span } = await sendMissingEvents(job, poster, options.all ? missing : MAX_SHOWN);
     if (poster !== undefined) await waitForLog(job, startMs, waitMs);
@@ -122,11 +125,11 @@ function getEventKey({ auditID, stage, requestReceivedTimestamp }: ParsedEvent):
 
 async function requireComparable({ files, log }: ImportJob): Promise<void> {
   for (const file of files) {
-    if (!(await stat(file).catch(refuseFile(file))).isFile())
+    if (!(await stat(file).catch(createFileErrorHandler(file))).isFile())
       throw usageError(`${file} is a folder or a pipe: specify the log files themselves`);
   }
   // If the log were in the legacy format, every event would appear to be missing.
-  const newest = (await listReadable(log)).at(-1)?.log ?? log;
+  const newest = (await listReadableLogParts(log)).at(-1)?.log ?? log;
   for await (const { bytes } of readRawLines(newest)) return requireJsonLines(newest, bytes.toString('utf8'));
 }
 
@@ -149,7 +152,7 @@ async function collectKeys(job: ImportJob, isWanted: (event: ParsedEvent) => boo
   return unreadable;
 }
 
-async function removeLoggedEvents(job: ImportJob, options: FindOptions): Promise<void> {
+async function removeLoggedEvents(job: ImportJob, options: FindEventsOptions): Promise<void> {
   for await (const { event, file } of findEvents(job.log, {}, options)) {
     job.signal.throwIfAborted();
     job.missing.delete(getEventKey(event));
@@ -162,7 +165,11 @@ async function removeLoggedEvents(job: ImportJob, options: FindOptions): Promise
  * Sends the missing events if a poster is given.
  * @returns the first `maxRows` events, and the time range of all of them
  */
-async function sendMissingEvents(job: ImportJob, poster: ReloadingPoster | undefined, maxRows: number) {
+async function sendMissingEvents(
+  job: ImportJob,
+  poster: ReloadingWebhookClient | undefined,
+  maxRows: number,
+) {
   const summary = {
     rows: [] as Row[],
     missing_from: null as string | null,
@@ -203,7 +210,7 @@ async function* readMissingBatches({ files, missing, signal }: ImportJob): Async
   if (batch.length > 0) yield batch;
 }
 
-function createSender({ note }: ImportJob, poster: ReloadingPoster): SendList {
+function createSender({ note }: ImportJob, poster: ReloadingWebhookClient): SendList {
   const onFailure = ({ message }: ColonnadeError, attempt: number) => {
     if (attempt >= MAX_ATTEMPTS)
       throw new ColonnadeError(

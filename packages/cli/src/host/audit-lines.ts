@@ -1,5 +1,5 @@
-import { tellAction } from '@colonnade/api-client/audit-sentences';
-import { notesOf, outcomeOf, type ParsedEvent, summarise } from '@colonnade/audit-log';
+import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
+import { getEventNotes, getEventOutcome, type ParsedEvent, summarizeEvent } from '@colonnade/audit-log';
 import { AUDIT_DRY_RUN, AUDIT_MINION, AUDIT_PART_OF } from '@colonnade/contracts';
 import { escapeLine } from '../terminal/escape.ts';
 import type { Output } from '../terminal/output.ts';
@@ -35,8 +35,8 @@ function formatObjectWithMinion(event: ParsedEvent): string {
 }
 
 function describeEvent(event: ParsedEvent): string {
-  const entry = { ...summarise(event), notes: notesOf(event), ...outcomeOf(event) };
-  const sentence = tellAction(
+  const entry = { ...summarizeEvent(event), notes: getEventNotes(event), ...getEventOutcome(event) };
+  const sentence = formatAuditAction(
     isDryRun(event) && entry.kind === 'change' ? { ...entry, kind: 'read' } : entry,
   );
   const isPart = AUDIT_PART_OF in asRecord(event.annotations) && entry.outcome?.result !== 'applied';
@@ -102,7 +102,7 @@ export const SENTENCE_COLUMNS: readonly Column<ParsedEvent>[] = [
  * Prints the record for one stage. Scripts expect exactly seven fields, so the dry-run marker is attached to a field
  * and remarks go to standard error.
  */
-export async function showStage(out: Output, event: ParsedEvent): Promise<void> {
+export async function printAuditStage(out: Output, event: ParsedEvent): Promise<void> {
   const { stageTimestamp, stage, verb, responseStatus, auditID } = event;
   const fields = [
     stageTimestamp,
@@ -119,7 +119,7 @@ export async function showStage(out: Output, event: ParsedEvent): Promise<void> 
 }
 
 /** Yields the last record of each request. Unfinished requests come last. */
-export async function* lastStages<T extends { event: ParsedEvent }>(
+export async function* keepLastStages<T extends { event: ParsedEvent }>(
   records: AsyncIterable<T>,
 ): AsyncGenerator<T> {
   const openRequests = new Map<string, T>();

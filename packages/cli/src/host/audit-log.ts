@@ -1,18 +1,24 @@
 import {
-  createMatcher,
+  type AuditLogQuery,
+  createEventMatcher,
   findEvents,
   followLog,
-  listReadable,
+  listReadableLogParts,
   type ParsedEvent,
-  type Query,
-  readEvent,
-  type Skipped,
+  parseAuditEvent,
+  type SkippedLines,
 } from '@colonnade/audit-log';
 import { defineCommand, type OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { parseTimeOption, TIME_OPTIONS } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
-import { isWrite, lastStages, REQUEST_COLUMNS, SENTENCE_COLUMNS, showStage } from './audit-lines.ts';
+import {
+  isWrite,
+  keepLastStages,
+  printAuditStage,
+  REQUEST_COLUMNS,
+  SENTENCE_COLUMNS,
+} from './audit-lines.ts';
 
 /** Record filters, named after the fields of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
@@ -33,7 +39,7 @@ export const LOG_OPTION = {
 /** The first batch of rows determines the column widths. */
 const ROWS_PER_BATCH = 500;
 
-export const auditFind = defineCommand({
+export const auditFindCommand = defineCommand({
   path: 'audit find',
   group: 'find out who did what, and verify the audit log',
   summary: 'find records in the audit log and its rotated files, oldest first',
@@ -54,22 +60,24 @@ export const auditFind = defineCommand({
     using progress = createProgress();
     let matchCount = 0;
     let hasSkipped = false;
-    const onSkipped = (skippedLines: Skipped) => {
+    const onSkipped = (skippedLines: SkippedLines) => {
       hasSkipped = true;
-      out.note(skippedNote(skippedLines));
+      out.note(describeSkippedLines(skippedLines));
     };
-    const query = readQuery(options, Date.now());
-    const records = findEvents(logPath(options, env), query, { onSkipped });
+    const query = parseAuditQuery(options, Date.now());
+    const records = findEvents(resolveAuditLogPath(options, env), query, { onSkipped });
     const isTable = !json && (out.isTerminal || csv || options.table || options.writes);
     const table = out.table(isForPerson ? SENTENCE_COLUMNS : REQUEST_COLUMNS);
     const rows: ParsedEvent[] = [];
     try {
-      for await (const { file, line, event } of isTable || options.writes ? lastStages(records) : records) {
+      for await (const { file, line, event } of isTable || options.writes
+        ? keepLastStages(records)
+        : records) {
         signal.throwIfAborted();
         if (options.writes && !isWrite(event)) continue;
         matchCount += 1;
         if (!out.isTerminal) progress.say(`${matchCount} records, now in ${file}`);
-        if (!isTable) await (json ? out.line(line) : showStage(out, event));
+        if (!isTable) await (json ? out.line(line) : printAuditStage(out, event));
         else if (rows.push(event) === ROWS_PER_BATCH) await table.add(rows.splice(0));
       }
     } finally {
@@ -81,7 +89,7 @@ export const auditFind = defineCommand({
   },
 });
 
-export const auditTail = defineCommand({
+export const auditTailCommand = defineCommand({
   path: 'audit tail',
   summary: 'show the last records of the audit log, then new ones',
   details: 'Follows the log across rotations until you press Ctrl-C. --json prints the records unchanged.',
@@ -98,9 +106,9 @@ export const auditTail = defineCommand({
   async run({ out, env, json, signal }, { options }) {
     const last = options.lines ?? '10';
     if (!/^\d{1,6}$/u.test(last)) throw usageError(`--lines: "${last}" is not a number`);
-    const matches = createMatcher(readQuery(options, Date.now()));
+    const matches = createEventMatcher(parseAuditQuery(options, Date.now()));
     const parseIfMatching = (line: string) => {
-      const result = readEvent(Buffer.from(line));
+      const result = parseAuditEvent(Buffer.from(line));
       return result.ok && matches(result.event) ? result.event : undefined;
     };
     const follow = !options.once;
@@ -110,11 +118,11 @@ export const auditTail = defineCommand({
       signal,
       matches: (line: string) => parseIfMatching(line) !== undefined,
     };
-    const log = logPath(options, env);
-    await listReadable(log);
+    const log = resolveAuditLogPath(options, env);
+    await listReadableLogParts(log);
     for await (const line of followLog(log, settings)) {
       const event = parseIfMatching(line);
-      if (event !== undefined) await (json ? out.line(line) : showStage(out, event));
+      if (event !== undefined) await (json ? out.line(line) : printAuditStage(out, event));
     }
     signal.throwIfAborted();
   },
@@ -123,9 +131,12 @@ export const auditTail = defineCommand({
 type QueryOptions = { [K in keyof typeof QUERY_OPTIONS]?: string | undefined };
 
 /** @throws ColonnadeError `misconfigured` for an invalid time */
-export function readQuery(options: QueryOptions, nowMs: number): Query {
+export function parseAuditQuery(options: QueryOptions, nowMs: number): AuditLogQuery {
   const { user, verb, resource, namespace, name, 'audit-id': auditID } = options;
-  const [since, until] = [timeOf('since', options.since, nowMs), timeOf('until', options.until, nowMs)];
+  const [since, until] = [
+    parseTimeOption('since', options.since, nowMs),
+    parseTimeOption('until', options.until, nowMs),
+  ];
   if (since !== undefined && until !== undefined && Date.parse(since) > Date.parse(until))
     throw usageError('--since must not be later than --until');
   const query = { user, verb, resource, namespace, name, cluster: options.cluster, auditID, since, until };
@@ -133,7 +144,7 @@ export function readQuery(options: QueryOptions, nowMs: number): Query {
 }
 
 /** @throws ColonnadeError `misconfigured` if no log is specified */
-export function logPath(options: { log: string | undefined }, env: NodeJS.ProcessEnv): string {
+export function resolveAuditLogPath(options: { log: string | undefined }, env: NodeJS.ProcessEnv): string {
   const file = options.log ?? env.COLONNADE_AUDIT_LOG;
   if (file) return file;
   throw usageError(
@@ -142,7 +153,7 @@ export function logPath(options: { log: string | undefined }, env: NodeJS.Proces
 }
 
 /** Describes lines that were skipped because they are not part of the log. */
-export function skippedNote({ file, lines }: Skipped): string {
+export function describeSkippedLines({ file, lines }: SkippedLines): string {
   const problem =
     lines === undefined ? 'has no journal, so it' : `has ${lines} lines that are not in its journal, which`;
   return `${file} ${problem} was skipped; run "audit verify"`.replace('which was', 'which were');

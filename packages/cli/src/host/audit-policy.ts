@@ -3,16 +3,16 @@ import {
   type AuditPolicy,
   compilePolicy,
   compileRuleFinder,
+  lintPolicy,
   type PolicyRule,
-  reviewPolicy,
 } from '@colonnade/audit/policy';
-import { attributesOf, type ParsedEvent } from '@colonnade/audit-log';
+import { type ParsedEvent, toAuditAttributes } from '@colonnade/audit-log';
 import { AUDIT_API_GROUP, AUDIT_STAGES } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand, type Options } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { createProgress } from '../terminal/output.ts';
-import { readEventFiles, readPolicy } from './audit-files.ts';
+import { readAuditPolicy, readEventFiles } from './audit-files.ts';
 
 const ARGS = { file: { help: 'the audit policy, YAML or JSON' } };
 const EVENT_OPTION = {
@@ -44,8 +44,8 @@ const checkCommand = defineCommand({
     ['audit policy check policy.yaml --event audit.log', 'see what it would keep from this log'],
   ],
   async run({ out, json, signal }, { args, options }) {
-    const { policy, warnings: fileWarnings } = await readPolicy(args.file);
-    const warnings = [...fileWarnings, ...reviewPolicy(policy)];
+    const { policy, warnings: fileWarnings } = await readAuditPolicy(args.file);
+    const warnings = [...fileWarnings, ...lintPolicy(policy)];
     const decide = createDecider(policy);
     const rules = [...policy.rules.keys(), -1].map((ruleIndex) => ({
       ...describeRule(policy, ruleIndex),
@@ -90,7 +90,7 @@ const explainCommand = defineCommand({
     ['audit policy explain policy.yaml --event audit.log --json', 'one line per event'],
   ],
   async run({ out, json, signal }, { args, options }) {
-    const { policy, warnings } = await readPolicy(args.file);
+    const { policy, warnings } = await readAuditPolicy(args.file);
     for (const warning of warnings) out.note(`warning: ${warning}`);
     const decide = createDecider(policy);
     const printDecision = (request: AuditAttributes, extraFields = {}) => {
@@ -116,7 +116,7 @@ const explainCommand = defineCommand({
   },
 });
 
-export const AUDIT_POLICY = [checkCommand, explainCommand];
+export const AUDIT_POLICY_COMMANDS = [checkCommand, explainCommand];
 
 /** Returns a function that finds a request's rule index (-1 if none matches) and the stages that are recorded. */
 function createDecider(policy: AuditPolicy): (request: AuditAttributes) => { at: number; stages: string[] } {
@@ -135,7 +135,7 @@ function createDecider(policy: AuditPolicy): (request: AuditAttributes) => { at:
  * from the body.
  */
 function toAuditRequest(event: ParsedEvent): AuditAttributes {
-  const request = attributesOf(event);
+  const request = toAuditAttributes(event);
   const isNameFromBody =
     request.verb === 'create' && request.subresource === '' && request.apiGroup !== AUDIT_API_GROUP;
   return isNameFromBody ? { ...request, name: '' } : request;

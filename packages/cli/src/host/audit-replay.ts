@@ -2,35 +2,41 @@ import {
   applyFilter,
   type EventFilter,
   findEvents,
-  missingSequences,
+  findMissingSequences,
   type SequenceRange,
-  type Skipped,
+  type SkippedLines,
 } from '@colonnade/audit-log';
 import {
   createListSender,
-  createReloadingPoster,
+  createReloadingWebhookClient,
   createThrottle,
-  fitEvent,
-  type Item,
   type SizeLimits,
+  truncateToLimit,
+  type WebhookEvent,
 } from '@colonnade/audit-webhook';
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { fromPlain, type ValueObject } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import { describeRecord, printDescription } from '../terminal/description.ts';
-import { countOf } from '../terminal/option-values.ts';
+import { parseIntegerOption } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
-import { readFilter } from './audit-files.ts';
-import { LOG_OPTION, logPath, QUERY_OPTIONS, readQuery, skippedNote } from './audit-log.ts';
+import { readPolicyFilter } from './audit-files.ts';
+import {
+  describeSkippedLines,
+  LOG_OPTION,
+  parseAuditQuery,
+  QUERY_OPTIONS,
+  resolveAuditLogPath,
+} from './audit-log.ts';
 
 /** The same as audit-sink's defaults. */
 const LIMITS = { maxEventBytes: 102_400, maxBatchEvents: 400, maxBatchBytes: 10 * 1024 * 1024 };
 const BURST = 15;
 const INITIAL_BACKOFF_MS = 1000;
 
-type ReplayItem = Item & { auditID: string; time: string };
-export const auditReplay = defineCommand({
+type ReplayItem = WebhookEvent & { auditID: string; time: string };
+export const auditReplayCommand = defineCommand({
   path: 'audit replay',
   summary: 'resend audit log records to the webhook',
   details:
@@ -66,9 +72,9 @@ export const auditReplay = defineCommand({
     ['audit replay --log audit.log --webhook-config webhook.yaml --since 7d --dry-run', 'count the records'],
   ],
   async run({ out, env, json, isForPerson, signal }, { options }) {
-    const maxAttempts = countOf('tries', options.tries ?? '5');
+    const maxAttempts = parseIntegerOption('tries', options.tries ?? '5');
     const limits = { ...LIMITS, truncate: options.truncate };
-    using poster = createReloadingPoster(options['webhook-config'], () => {});
+    using poster = createReloadingWebhookClient(options['webhook-config'], () => {});
     const giveUp = new AbortController();
     const stopSignal = AbortSignal.any([signal, giveUp.signal]);
     using progress = createProgress();
@@ -76,7 +82,7 @@ export const auditReplay = defineCommand({
     const result = { ...counts, last: null as string | null };
     const sendList = createListSender({
       post: poster.post,
-      throttle: createThrottle(countOf('qps', options.qps ?? '10'), BURST),
+      throttle: createThrottle(parseIntegerOption('qps', options.qps ?? '10'), BURST),
       initialBackoffMs: INITIAL_BACKOFF_MS,
       trustsEmptyList: true,
       onAnswer: () => {},
@@ -86,19 +92,22 @@ export const auditReplay = defineCommand({
         if (attempt >= maxAttempts) giveUp.abort();
       },
     });
-    const filter = await readFilter(options.policy ?? (env.AUDIT_WEBHOOK_POLICY_FILE || undefined), out.note);
+    const filter = await readPolicyFilter(
+      options.policy ?? (env.AUDIT_WEBHOOK_POLICY_FILE || undefined),
+      out.note,
+    );
     let hasSkipped = false;
-    const onSkipped = (skippedLines: Skipped) => {
+    const onSkipped = (skippedLines: SkippedLines) => {
       hasSkipped = true;
-      out.note(skippedNote(skippedLines));
+      out.note(describeSkippedLines(skippedLines));
     };
     const selection = {
-      query: readQuery(options, Date.now()),
+      query: parseAuditQuery(options, Date.now()),
       range: parseSequenceRange(options),
       filter,
       onSkipped,
     };
-    for await (const batch of readBatches(logPath(options, env), selection, limits, result)) {
+    for await (const batch of readBatches(resolveAuditLogPath(options, env), selection, limits, result)) {
       signal.throwIfAborted();
       if (options['dry-run']) continue;
       const sendResult = await sendList(batch, stopSignal).catch((error: unknown) => {
@@ -116,13 +125,14 @@ export const auditReplay = defineCommand({
     }
     progress[Symbol.dispose]();
     const { range } = selection;
-    const missing = range === undefined ? [] : await missingSequences(logPath(options, env), range);
+    const missing =
+      range === undefined ? [] : await findMissingSequences(resolveAuditLogPath(options, env), range);
     for (const { from, to } of missing) out.note(`sequences ${from} to ${to} are not in the log`);
     if (json) await out.json(fromPlain(result));
     else if (isForPerson) {
       const { sent, ...rest } = result;
       const details = describeRecord(fromPlain(rest) as ValueObject);
-      await printDescription(out, { sentences: [`Sent ${quantity(sent, 'record')}`], ...details });
+      await printDescription(out, { sentences: [`Sent ${formatQuantity(sent, 'record')}`], ...details });
     } else
       await out.fields(Object.entries(result).map(([name, value]) => [name, String(value ?? '-')] as const));
     return result.refused + result.too_large + missing.length === 0 && !hasSkipped ? EXIT.ok : EXIT.differs;
@@ -146,10 +156,10 @@ function parseSequenceRange(
 }
 
 type RecordSelection = {
-  query: ReturnType<typeof readQuery>;
+  query: ReturnType<typeof parseAuditQuery>;
   range: SequenceRange | undefined;
   filter: EventFilter | undefined;
-  onSkipped: (skipped: Skipped) => void;
+  onSkipped: (skipped: SkippedLines) => void;
 };
 
 /** Yields one batch per request. Filtered and oversized records are counted and skipped. */
@@ -168,7 +178,7 @@ async function* readBatches(
       counts.filtered += 1;
       continue;
     }
-    const bytes = fitEvent(filtered.bytes, filtered.event, limits);
+    const bytes = truncateToLimit(filtered.bytes, filtered.event, limits);
     if (bytes === undefined) {
       counts.too_large += 1;
       continue;

@@ -1,14 +1,14 @@
 import path from 'node:path';
-import { type Fault, type LogPoint, listReadable, verifyLog } from '@colonnade/audit-log';
+import { type ChainViolation, type LogPoint, listReadableLogParts, verifyLog } from '@colonnade/audit-log';
 import { type AuditAnchor, ColonnadeError } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
-import { LOG_OPTION, logPath } from './audit-log.ts';
+import { LOG_OPTION, resolveAuditLogPath } from './audit-log.ts';
 
-export const auditVerify = defineCommand({
+export const auditVerifyCommand = defineCommand({
   path: 'audit verify',
   summary: 'check that nobody has changed the audit log',
   details:
@@ -19,13 +19,13 @@ export const auditVerify = defineCommand({
     ['audit verify --log audit.log --offline', 'check a copy of the log on another host'],
   ],
   async run(session, { options }) {
-    const file = logPath(options, session.env);
+    const file = resolveAuditLogPath(options, session.env);
     using progress = createProgress();
     progress.say('reading the anchors');
     const anchors = options.offline ? undefined : await readAnchors(session);
     // Read the anchors before verifying. The log keeps growing, so it may then be ahead of the last anchor, but never
     // behind it.
-    if (anchors === undefined || anchors.length === 0) await listReadable(file);
+    if (anchors === undefined || anchors.length === 0) await listReadableLogParts(file);
     progress.say(`checking the hash chain of ${file}`);
     const verification = await verifyLog(file, anchors ?? []);
     const { lines, anchors: matchedAnchors, olderAnchors, withoutLog, begins, ends, earlier } = verification;
@@ -69,7 +69,7 @@ export const auditVerify = defineCommand({
 function findDeletion(
   file: string,
   { earlier, olderAnchors, begins }: Awaited<ReturnType<typeof verifyLog>>,
-): Fault | undefined {
+): ChainViolation | undefined {
   if (earlier !== 'deleted' || olderAnchors === 0) return undefined;
   const detail = 'the earlier log was deleted while audit-sink was writing it';
   return { file: path.basename(file), line: 0, seq: begins?.seq ?? 0, what: 'beginning_missing', detail };
@@ -79,7 +79,7 @@ function formatLogPoint(point: LogPoint | undefined): string {
   return point === undefined ? '-' : `sequence ${point.seq}, ${point.time}`;
 }
 
-function describeViolation({ what, file, line, seq, detail }: Fault): string {
+function describeViolation({ what, file, line, seq, detail }: ChainViolation): string {
   const summary = `${what} in ${file}, line ${line}, sequence ${seq}`;
   return detail === undefined ? summary : `${summary}: ${detail}`;
 }

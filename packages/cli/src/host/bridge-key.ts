@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
-import { createBridgeKey, publicBridgeKey } from '@colonnade/contracts';
+import { createBridgeKey, derivePublicBridgeKey } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { readPrivate } from './profiles.ts';
+import { readPrivateFile } from './profiles.ts';
 
-export const bridgeKey = defineCommand({
+export const bridgeKeyCommand = defineCommand({
   path: 'bridge-key',
   summary: 'create the key that encrypts pillars on their way to Salt masters',
   details:
@@ -12,7 +12,7 @@ export const bridgeKey = defineCommand({
   args: { file: { help: 'the private key file; created with mode 0600 if it does not exist' } },
   examples: [['bridge-key bridge-key', 'a second run prints the same public key']],
   async run({ out, json }, { args: { file } }) {
-    const existingKey = readPrivate(file, 'the bridge key');
+    const existingKey = readPrivateFile(file, 'the bridge key');
     const privateKey = existingKey?.trim() ?? createBridgeKey();
     if (existingKey === undefined) {
       await writeFile(file, `${privateKey}\n`, { mode: 0o600, flag: 'wx' }).catch((error: Error) => {
@@ -20,7 +20,7 @@ export const bridgeKey = defineCommand({
       });
       out.note(`the new private key is in ${file}`);
     }
-    const publicKey = publicBridgeKey(privateKey, file);
+    const publicKey = derivePublicBridgeKey(privateKey, file);
     await (json ? out.json({ bridge_key: publicKey }) : out.line(publicKey));
   },
 });

@@ -5,10 +5,10 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { readPrivate } from './profiles.ts';
+import { readPrivateFile } from './profiles.ts';
 
 type UserCredentials = { user: BusUser; file: string; publicKey: string; made: boolean };
-export const busCreds = defineCommand({
+export const busCredsCommand = defineCommand({
   path: 'bus creds',
   group: 'create the keys that services use to log in to NATS',
   summary: 'create keys for the NATS users, and a file of public keys for nats-server',
@@ -23,7 +23,7 @@ export const busCreds = defineCommand({
     ['bus creds hook-runner --new --dir nats', 'replace a stolen key'],
   ],
   async run({ out, json }, { args, options }) {
-    const { publicKeysText } = await import('@colonnade/bus');
+    const { renderPublicKeys } = await import('@colonnade/bus');
     const namedUsers = parseBusUsers(args.user);
     if (options.new && namedUsers.length === 0)
       throw usageError('--new: name the users whose nkeys you want to replace');
@@ -33,7 +33,7 @@ export const busCreds = defineCommand({
     const creds: UserCredentials[] = [];
     for (const user of selectedUsers) creds.push(await ensureCredentials(user, dir, options.new));
     const file = path.join(dir, 'nkeys.conf');
-    await replaceFile(file, publicKeysText(await readPublicKeys(dir)), { mode: 0o644 });
+    await replaceFile(file, renderPublicKeys(await readPublicKeys(dir)), { mode: 0o644 });
     if (json) {
       const users = creds.map(({ publicKey, ...rest }) => ({ ...rest, public_key: publicKey }));
       return await out.json(fromPlain({ users, nkeys_conf: file }));
@@ -60,7 +60,7 @@ function parseBusUsers(names: readonly string[]): BusUser[] {
 async function ensureCredentials(user: BusUser, dir: string, regenerate: boolean): Promise<UserCredentials> {
   const { createUserNkey, readUserNkey } = await import('@colonnade/bus');
   const file = path.join(dir, `${user}.nk`);
-  const existingSeed = readPrivate(file, 'the nkey file')?.trim();
+  const existingSeed = readPrivateFile(file, 'the nkey file')?.trim();
   if (existingSeed !== undefined && !regenerate)
     return { user, file, publicKey: readUserNkey(existingSeed).publicKey, made: false };
   const { seed, publicKey } = createUserNkey();
@@ -74,7 +74,7 @@ async function readPublicKeys(dir: string): Promise<Partial<Record<BusUser, stri
   const files = new Set(await readdir(dir));
   const publicKeys: Partial<Record<BusUser, string>> = {};
   for (const user of BUS_USERS.filter((candidate) => files.has(`${candidate}.nk`))) {
-    const seed = readPrivate(path.join(dir, `${user}.nk`), 'the nkey file') ?? '';
+    const seed = readPrivateFile(path.join(dir, `${user}.nk`), 'the nkey file') ?? '';
     publicKeys[user] = readUserNkey(seed.trim()).publicKey;
   }
   return publicKeys;

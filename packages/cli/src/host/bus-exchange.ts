@@ -3,10 +3,10 @@ import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { defineCommand } from '../command.ts';
-import { allFields, show } from '../terminal/answers.ts';
-import { readPrivate } from './profiles.ts';
+import { getAllFields, showResult } from '../terminal/answers.ts';
+import { readPrivateFile } from './profiles.ts';
 
-export const busExchange = defineCommand({
+export const busExchangeCommand = defineCommand({
   path: 'bus exchange',
   summary: 'create the key and accounts for the exchange, the nats-server for outside services',
   details:
@@ -20,10 +20,10 @@ export const busExchange = defineCommand({
       key_file: path.resolve(dir, 'exchange.key'),
       accounts_file: path.resolve(dir, 'exchange-accounts.conf'),
     };
-    const existingKey = readPrivate(files.key_file, 'the exchange key')?.replace(/\r?\n$/u, '');
+    const existingKey = readPrivateFile(files.key_file, 'the exchange key')?.replace(/\r?\n$/u, '');
     const key = existingKey ?? randomBytes(32).toString('base64url');
     if (existingKey === undefined) await replaceFile(files.key_file, `${key}\n`, { mode: 0o600 });
     await replaceFile(files.accounts_file, renderExchangeAccounts(key), { mode: 0o644 });
-    await show(session, files, allFields);
+    await showResult(session, files, getAllFields);
   },
 });

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { csvLine } from '../terminal/csv.ts';
-import { recordsFromCsv } from './csv-records.ts';
+import { formatCsvLine } from '../terminal/csv.ts';
+import { parseCsvRecords } from './csv-records.ts';
 
-const parseValues = (text: string) => recordsFromCsv(text).records.map(({ record }) => record.value);
+const parseValues = (text: string) => parseCsvRecords(text).records.map(({ record }) => record.value);
 
 test('ignores separators, line endings, title rows, empty rows and header case', () => {
   for (const text of [
@@ -17,14 +17,14 @@ test('ignores separators, line endings, title rows, empty rows and header case',
 
 test('a formula is exported with an apostrophe and imported as the same string', () => {
   const texts = ['=1+1', '@SUM(A1)', '+49 30', '-x', "'=quoted", "'plain", 'two\n"lines"'];
-  assert.equal(csvLine(['=1+1', '-5', '-']), "'=1+1,-5,");
-  const rows = texts.map((text) => csvLine(['root', 'a', text]));
+  assert.equal(formatCsvLine(['=1+1', '-5', '-']), "'=1+1,-5,");
+  const rows = texts.map((text) => formatCsvLine(['root', 'a', text]));
   assert.deepEqual(parseValues(['target,name,value', ...rows].join('\n')), texts);
 });
 
 test('an ambiguous value is refused with its line number, unless its type is given', () => {
   for (const cell of ['1.10', '1,5', 'TRUE', '', '#REF!', ' x', '[1', '1E+11', '−5', '(5)', '5-', '５']) {
-    const { problems } = recordsFromCsv(`target;name;value\n\nroot;a;${cell}`);
+    const { problems } = parseCsvRecords(`target;name;value\n\nroot;a;${cell}`);
     assert.deepEqual(
       problems.map(({ line }) => line),
       [3],
@@ -37,13 +37,13 @@ test('an ambiguous value is refused with its line number, unless its type is giv
 test('a secret is a string, a masked one is skipped, and a typo cannot make it plain', () => {
   assert.deepEqual(parseValues('target,name,value,secret\nroot,a,1234,Yes\nroot,b,*******,yes'), ['1234']);
   assert.throws(() => parseValues('target,name,value,secrte\nroot,a,b,yes'), /did you mean "secret"/u);
-  assert.equal(recordsFromCsv('target,name,value,secret\nroot,a,b,ja\nroot,a,b,,yes').problems.length, 2);
+  assert.equal(parseCsvRecords('target,name,value,secret\nroot,a,b,ja\nroot,a,b,,yes').problems.length, 2);
 });
 
 test('warns about a number that may be a spreadsheet date', () => {
   const rows = ['target,name,value,type', 'root,renewal,46380,', 'root,port,46380,', 'root,a,46380,json'];
   assert.deepEqual(
-    recordsFromCsv(rows.join('\n')).notes.map(({ line }) => line),
+    parseCsvRecords(rows.join('\n')).notes.map(({ line }) => line),
     [2],
   );
 });
@@ -51,11 +51,11 @@ test('warns about a number that may be a spreadsheet date', () => {
 test('line breaks inside a cell are kept and count toward line numbers', () => {
   const text = 'target,name,value,secret\r\nroot,a,"x\r\ny\r\n",yes\r\nroot,b,,\r\n';
   assert.deepEqual(parseValues(text), ['x\r\ny\r\n']);
-  assert.equal(recordsFromCsv(text).problems[0]?.line, 5);
+  assert.equal(parseCsvRecords(text).problems[0]?.line, 5);
 });
 
 test('a name from `pillar list` keeps its space, and a cell that is not read as written gets a warning', () => {
-  const { records, notes } = recordsFromCsv(
+  const { records, notes } = parseCsvRecords(
     'pid,target,name,value\np1,root,pad ,1\n,root,b ,1\n,root,c,[1.10]',
   );
   assert.deepEqual(
@@ -72,13 +72,13 @@ test('a secret that loses its apostrophe gets a warning', () => {
   const text = "target,name,value,secret\nroot,a,'-Xy9,yes\nroot,b,'-Xy9,no\nroot,c,'Xy9,yes";
   assert.deepEqual(parseValues(text), ['-Xy9', '-Xy9', "'Xy9"]);
   assert.deepEqual(
-    recordsFromCsv(text).notes.map(({ line }) => line),
+    parseCsvRecords(text).notes.map(({ line }) => line),
     [2],
   );
 });
 
 test('a cell with !secret is refused unless it is secret or text, and other markers get a warning', () => {
-  const parseRow = (row: string) => recordsFromCsv(`target;name;value;secret;type\nroot;smtp;${row}`);
+  const parseRow = (row: string) => parseCsvRecords(`target;name;value;secret;type\nroot;smtp;${row}`);
   for (const cell of ['!secret hunter2', 'password: !secret hunter2']) {
     const { records, problems } = parseRow(cell);
     assert.deepEqual(records, []);

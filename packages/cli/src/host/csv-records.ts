@@ -1,16 +1,16 @@
 import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
-import { closest } from '@colonnade/contracts/closest';
+import { findClosestName } from '@colonnade/contracts/closest';
 import {
   asJson,
   describeRespelling,
+  findMarkerTags,
   isPlainText,
-  readTyped,
-  tagsIn,
+  parseUserInput,
   type Value,
   ValueError,
   type ValueObject,
 } from '@colonnade/value';
-import { given } from '../terminal/option-values.ts';
+import { omitUndefined } from '../terminal/option-values.ts';
 import { readCsvTable } from './csv-table.ts';
 
 type Cells = Readonly<Record<string, string | undefined>>;
@@ -30,7 +30,7 @@ const TABLE_KINDS: readonly TableKind[] = [
     needs: ['master', 'id'],
     takes: ['collections'],
     recordOf: ({ master, id, collections }) =>
-      given({
+      omitUndefined({
         kind: 'minion',
         master,
         id,
@@ -44,7 +44,7 @@ const TABLE_KINDS: readonly TableKind[] = [
     needs: ['id', 'name', 'parent'],
     takes: ['owner'],
     recordOf: ({ id, name, parent, owner }) =>
-      given({
+      omitUndefined({
         kind: 'collection',
         id,
         name,
@@ -72,7 +72,7 @@ const IGNORED_COLUMNS = [
  * Converts a table of pillars, minions or collections into import records.
  * @throws ColonnadeError `value_invalid` for an invalid header
  */
-export function recordsFromCsv(text: string) {
+export function parseCsvRecords(text: string) {
   const findTableKind = (titles: readonly string[]) =>
     TABLE_KINDS.find(({ needs }) => needs.every((column) => titles.includes(column)));
   const table = readCsvTable(text, (titles) => findTableKind(titles) !== undefined);
@@ -133,7 +133,7 @@ function checkTitles(titles: readonly string[], knownTitles: readonly string[]):
     if (title === '' || IGNORED_COLUMNS.includes(title)) continue;
     if (titles.indexOf(title) < index) throw invalidValueError(`the CSV has the column "${title}" twice`);
     if (knownTitles.includes(title)) continue;
-    const suggestion = closest(title, knownTitles);
+    const suggestion = findClosestName(title, knownTitles);
     const hint =
       suggestion === undefined
         ? `the columns are ${knownTitles.join(', ')} and comment`
@@ -180,9 +180,9 @@ function parseTarget(text: string): ValueObject {
   if (/^(?:base|root)$/iu.test(text)) return { tgt_type: 'root' };
   if (/^env:/iu.test(text)) return { tgt_type: 'root', env: text.slice('env:'.length).trim() };
   const [, minion_id, master] = /^minion(?:_id)?:\s*([^;]+);\s*master:\s*(.+)$/iu.exec(text) ?? [];
-  if (minion_id !== undefined) return given({ tgt_type: 'minion', minion_id, master });
+  if (minion_id !== undefined) return omitUndefined({ tgt_type: 'minion', minion_id, master });
   const [, type, tgt_id] = /^(collection|task):\s*(.+)$/iu.exec(text) ?? [];
-  if (type !== undefined) return given({ tgt_type: type.toLowerCase(), tgt_id });
+  if (type !== undefined) return omitUndefined({ tgt_type: type.toLowerCase(), tgt_id });
   throw invalidValueError('target: write base, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
 }
 
@@ -212,7 +212,7 @@ function parseCellValue(cell: string, type: string, isSecret: boolean, warn: War
     if (!cell.includes('\n') && cell !== cell.trim()) throw ambiguityError('begins or ends with a space');
     const [, reason] = AMBIGUOUS_CELLS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
     if (reason !== undefined) throw ambiguityError(reason);
-    const tags = tagsIn(cell);
+    const tags = findMarkerTags(cell);
     if (tags.includes('!secret') && !isSecret)
       throw ambiguityError(
         'has a !secret that would stay readable, so remove the tag and put "yes" in a "secret" column',
@@ -222,7 +222,7 @@ function parseCellValue(cell: string, type: string, isSecret: boolean, warn: War
     return cell;
   }
   try {
-    const { value, respellings } = readTyped(cell, asJson);
+    const { value, respellings } = parseUserInput(cell, asJson);
     if (type === '' && typeof value === 'number' && respellings.length > 0)
       throw ambiguityError('would be spelled differently as a number, as 1.10 becomes 1.1');
     for (const respelling of respellings) warn(describeRespelling(respelling, isSecret));

@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { CsvError, parse } from 'csv-parse/sync';
-import { unguard } from '../terminal/csv.ts';
+import { removeFormulaGuard } from '../terminal/csv.ts';
 
 /** `written` holds the original cells, including any apostrophes that guard formulas. */
 type Row = { line: number; cells: string[]; written: string[] };
@@ -65,7 +65,7 @@ function readRows(
       relax_column_count: true,
       on_record(cells) {
         if (!EMPTY_OR_FENCE.test(cells.join('').trim()))
-          rows.push({ line, cells: cells.map(unguard), written: cells });
+          rows.push({ line, cells: cells.map(removeFormulaGuard), written: cells });
         // Count lines here, because the library counts a CRLF inside a cell as two.
         line += cells.join(' ').split(/\r\n?|\n/u).length;
         return cells;

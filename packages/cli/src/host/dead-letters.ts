@@ -1,4 +1,4 @@
-import { readEvent } from '@colonnade/audit-log';
+import { parseAuditEvent } from '@colonnade/audit-log';
 import type { StoredDeadLetter } from '@colonnade/bus';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -8,9 +8,9 @@ import type { Session } from '../session.ts';
 import { printDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { createTable } from '../terminal/table.ts';
-import { timeText } from '../terminal/times.ts';
+import { formatTime } from '../terminal/times.ts';
 
-export const DEAD_LETTERS = [
+export const DEAD_LETTER_COMMANDS = [
   defineCommand({
     path: 'audit dead',
     summary: 'show audit records that a backend refused, with the reason',
@@ -121,8 +121,8 @@ async function printLetterDetails({ out }: Session, letters: readonly ServiceLet
     const fields = {
       event: `${extractAttribute(payload_b64, 'type')} from ${service}`,
       reason: detail ? `${reason}: ${detail}` : reason,
-      failed: timeText(time),
-      retried: timeText(retried_at),
+      failed: formatTime(time),
+      retried: formatTime(retried_at),
       'event ID': extractAttribute(payload_b64, 'id'),
       number: seq > 0 ? String(seq) : undefined,
       'audit ID': audit_id,
@@ -143,7 +143,7 @@ function extractAttribute(payload: string, name: 'type' | 'id'): string {
 
 /** Extracts the audit ID from a payload, which may be truncated, or may not be an event or even JSON. */
 function extractAuditId(payload: string): string {
-  const result = readEvent(Buffer.from(payload, 'base64'));
+  const result = parseAuditEvent(Buffer.from(payload, 'base64'));
   return result.ok ? result.event.auditID : '-';
 }
 

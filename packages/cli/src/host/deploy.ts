@@ -1,6 +1,6 @@
-import { ColonnadeError, quantity, warnOfCompatibility } from '@colonnade/contracts';
-import { closest } from '@colonnade/contracts/closest';
-import type { Finding, Installation } from '@colonnade/deploy';
+import { ColonnadeError, formatQuantity, warnIfInvalidCompatibility } from '@colonnade/contracts';
+import { findClosestName } from '@colonnade/contracts/closest';
+import type { DoctorFinding, Installation } from '@colonnade/deploy';
 import { VERSION } from '@colonnade/service-kit/version';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -8,9 +8,9 @@ import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { describeRecord, printDescription } from '../terminal/description.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { secondsIfGiven } from '../terminal/option-values.ts';
+import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { confirm, confirmEffect, YES_OPTION } from '../terminal/prompt.ts';
-import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
+import { resolveApiSettings, resolveProfileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
 
 const FILE_OPTION = {
@@ -20,7 +20,7 @@ const RECOVERY_KEY_OPTION = {
   'recovery-key': { value: 'FILE', help: 'age private key, for a root key protected with "root_key"' },
 } as const;
 
-export const DEPLOY = [
+export const DEPLOY_COMMANDS = [
   defineCommand({
     path: 'deploy apply',
     group: 'install or upgrade Colonnade on the hosts in colonnade.yaml',
@@ -46,13 +46,13 @@ export const DEPLOY = [
       const deployment = await openDeployment(session, options, { createSecrets: true });
       if (!options['dry-run']) return await applyDeployment(session, deployment, options.renew, options.yes);
       const { deploy, site } = deployment;
-      const plan = await deploy.makePlan(site, options.renew);
-      const changes = await deploy.listChanges(site, plan);
-      for (const issuer of deploy.newIssuersOf(site, plan.installed))
+      const plan = await deploy.planDeployment(site, options.renew);
+      const changes = await deploy.listDeploymentChanges(site, plan);
+      for (const issuer of deploy.listNewIssuers(site, plan.installed))
         session.out.note(`the new issuer ${issuer} was not tried; apply tries it before restarting anything`);
       if (session.json) await session.out.json(fromPlain({ changes }));
       else await session.out.fields(changes.map(({ where, what, change }) => [`${where}: ${what}`, change]));
-      session.out.note(`dry run: ${quantity(changes.length, 'change')}; nothing was changed`);
+      session.out.note(`dry run: ${formatQuantity(changes.length, 'change')}; nothing was changed`);
     },
   }),
   defineCommand({
@@ -65,7 +65,7 @@ export const DEPLOY = [
     async run(session, { options }) {
       const deployment = await openDeployment(session, options, { createSecrets: true });
       const { recovered, lost, changed } = await deployment.deploy.recoverFiles(deployment.site);
-      session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
+      session.out.note(`recovered ${formatQuantity(recovered.length, 'file')} from the hosts`);
       // `changed` lists the files that an interrupted run created locally but did not copy to the hosts.
       if (lost.length + changed.length === 0)
         return await printResult(session, 'The secrets folder is complete', {
@@ -98,18 +98,18 @@ export const DEPLOY = [
           'misconfigured',
           '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
-      await deploy.checkRetirement(site, options.renew);
+      await deploy.checkTokenRetirement(site, options.renew);
       const { kubernetes } = site.description;
       await printResult(session, kubernetes ? 'Wrote the manifests' : 'Wrote the files for the hosts', {
         folder: args.dir,
-        files: deploy.writeFiles(site, args.dir, options.renew),
+        files: deploy.writeDeploymentFiles(site, args.dir, options.renew),
       });
-      for (const notice of deploy.forgetAdminToken(site)) session.out.note(notice);
-      if (shouldDeletePlainKey && deploy.plainKeysOf(site).length > 0) {
+      for (const notice of deploy.deleteRetiredAdminToken(site)) session.out.note(notice);
+      if (shouldDeletePlainKey && deploy.listLeftoverPlainKeys(site).length > 0) {
         deploy.deletePlainKeys(site);
         session.out.note('The plain root key has been deleted from "secrets".');
       }
-      if (deploy.plainKeysOf(site).length > 0)
+      if (deploy.listLeftoverPlainKeys(site).length > 0)
         session.out.note(
           'The plain root key is still in "secrets". Once crypto-kms is running with these files, run this again with --delete-plain-key.',
         );
@@ -128,7 +128,7 @@ export const DEPLOY = [
     examples: [['deploy login --recovery-key recovery.txt', 'while the issuer is down']],
     async run(session, { options }) {
       const { deploy, site } = await openDeployment(session, options);
-      const { name, before } = profileToSave(session.env, session.chosen);
+      const { name, before } = resolveProfileToSave(session.env, session.chosen);
       const signInResult = await deploy.signInWithRootKey(site);
       const matchingProfile = before?.url === site.url ? before : undefined;
       const ca_file = matchingProfile?.ca_file ?? site.secrets.path('ca.crt');
@@ -188,13 +188,13 @@ export const DEPLOY = [
     examples: [['doctor', 'one line per check, with failures last']],
     async run(session, { options }) {
       const { deploy, site } = await openDeployment(session, options);
-      const findings = await deploy.examine(
+      const findings = await deploy.runDoctor(
         site,
-        Number(secondsIfGiven('timeout', options.timeout) ?? 15n) * 1000,
+        Number(parseOptionalSeconds('timeout', options.timeout) ?? 15n) * 1000,
       );
       const failures = findings.filter(({ ok }) => !ok);
-      const formatStatus = ({ ok, warning }: Finding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
-      const toRow = (finding: Finding) =>
+      const formatStatus = ({ ok, warning }: DoctorFinding) => (warning ? 'WARN ' : ok ? 'ok   ' : 'FAULT');
+      const toRow = (finding: DoctorFinding) =>
         [`${formatStatus(finding)} ${finding.check}`, finding.detail] as const;
       if (session.json) await session.out.json(fromPlain({ findings }));
       else
@@ -285,12 +285,12 @@ async function applyDeployment(
   filesToRenew: readonly string[],
   yes: boolean,
 ): Promise<void> {
-  const plan = await deploy.makePlan(site, filesToRenew);
-  const question = deploy.questionOf(plan);
+  const plan = await deploy.planDeployment(site, filesToRenew);
+  const question = deploy.buildConfirmationPrompt(plan);
   if (question !== undefined) await confirmEffect(`this would ${question}`, yes);
-  const steps = await deploy.apply(site, plan);
+  const steps = await deploy.applyPlan(site, plan);
   await printResult(session, 'Colonnade is deployed', {
-    url: deploy.reachableUrlOf(site),
+    url: deploy.getReachableApiUrl(site),
     secrets: site.secrets.path(''),
   });
   for (const step of steps) session.out.note(step);
@@ -326,7 +326,7 @@ async function openDeployment(
  */
 function resolveOperatorToken({ env, chosen }: Session, { secrets }: Installation) {
   const isStale = env.COLONNADE_TOKEN_FILE === secrets.path('admin-token');
-  return apiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);
+  return resolveApiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);
 }
 
 async function printResult(
@@ -349,10 +349,10 @@ function warnAboutTypos(
 ): void {
   const names = Object.values(knownSettings).flat();
   for (const name of Object.values(settings).flatMap(Object.keys)) {
-    const suggestion = names.includes(name) ? undefined : closest(name, names);
+    const suggestion = names.includes(name) ? undefined : findClosestName(name, names);
     if (suggestion !== undefined)
       note(`warning: no service has the setting ${name}; did you mean ${suggestion}?`);
   }
   for (const { COMPATIBILITY } of Object.values(settings))
-    warnOfCompatibility(COMPATIBILITY, (message) => note(`warning: ${message}`));
+    warnIfInvalidCompatibility(COMPATIBILITY, (message) => note(`warning: ${message}`));
 }

@@ -4,19 +4,19 @@ import { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import { type BulkRecord, ColonnadeError } from '@colonnade/contracts';
 import {
-  type Converted,
-  linesOf,
-  recordsFromMinionFiles,
-  recordsFromSaltTree,
+  type ConversionResult,
+  convertMinionFiles,
+  convertSaltTree,
   type StoredCollection,
+  toJsonLines,
 } from '@colonnade/estate-files';
-import { fromPlain, isUtf16, orderedText } from '@colonnade/value';
-import { refusal, refuseFile, usageError } from '../errors.ts';
+import { fromPlain, isUtf16, stringifyOrdered } from '@colonnade/value';
+import { createFileErrorHandler, refusalError, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { formatOfFile, readTextFile } from '../terminal/input.ts';
-import { recordsFromCsv } from './csv-records.ts';
+import { inferFileFormat, readTextFile } from '../terminal/input.ts';
+import { parseCsvRecords } from './csv-records.ts';
 import { reviewSecrets } from './likely-secrets.ts';
-import { checkCount, type ImportSource, openRecords } from './record-file.ts';
+import { assertRecordCountWithinLimit, type ImportSource, openRecordFile } from './record-file.ts';
 
 export type ImportOptions = {
   format: string | undefined;
@@ -37,7 +37,7 @@ const RECORDS_PER_CHUNK = 200;
  * @returns undefined if the files have problems, which have then been reported
  * @throws ColonnadeError `misconfigured`
  */
-export async function openSource(
+export async function openImportSource(
   session: Session,
   file: string | undefined,
   options: ImportOptions,
@@ -54,8 +54,8 @@ export async function openSource(
       throw usageError(`${file} is a workbook; save its sheet as "CSV UTF-8"`);
     if (options.format === undefined ? /\.[ct]sv$/iu.test(file) : options.format === 'csv')
       return await openCsv(session, file, options);
-    const format = options.format ?? (formatOfFile(file) === 'json' ? 'json' : 'yaml');
-    return await openRecords(session.out, file, format as ImportSource['format']);
+    const format = options.format ?? (inferFileFormat(file) === 'json' ? 'json' : 'yaml');
+    return await openRecordFile(session.out, file, format as ImportSource['format']);
   }
   if (options.format !== undefined) throw usageError('--format applies only to a file of records');
   if (master === undefined)
@@ -70,7 +70,7 @@ export async function openSource(
   if (!session.json || problems.length > 0) await printDiagnostics(session, converted);
   else for (const note of notes) session.out.note(formatDiagnostic(note));
   if (problems.length > 0) return undefined;
-  checkCount(tree ?? minions ?? '', records.length);
+  assertRecordCountWithinLimit(tree ?? minions ?? '', records.length);
   await reviewSecrets(session.out, records, options, 'name them with --secret');
   return {
     format: 'json',
@@ -85,7 +85,7 @@ async function openCsv(
   file: string,
   options: ImportOptions,
 ): Promise<ImportSource | undefined> {
-  const { records, problems, notes } = recordsFromCsv(await readTextFile(file));
+  const { records, problems, notes } = parseCsvRecords(await readTextFile(file));
   for (const { line, reason } of notes) session.out.note(`${file}:${line}: ${reason}`);
   if (problems.length > 0) {
     await printDiagnostics(session, {
@@ -95,7 +95,7 @@ async function openCsv(
     return undefined;
   }
   if (records.length === 0) throw usageError(`${file} contains no records`);
-  checkCount(file, records.length);
+  assertRecordCountWithinLimit(file, records.length);
   await reviewSecrets(
     session.out,
     records.map(({ record }) => record),
@@ -103,7 +103,7 @@ async function openCsv(
     'put yes in a "secret" column',
   );
   const lines: string[] = [];
-  for (const { line, record } of records) lines[line - 1] = orderedText(record);
+  for (const { line, record } of records) lines[line - 1] = stringifyOrdered(record);
   return { format: 'json', open: async () => Readable.from([Buffer.from(`${lines.join('\n')}\n`)]) };
 }
 
@@ -138,7 +138,7 @@ function formatDiagnostic({ file, line, reason }: Diagnostics['notes'][number]):
 
 function* encodeChunks(records: readonly BulkRecord[]): Generator<Buffer> {
   for (let start = 0; start < records.length; start += RECORDS_PER_CHUNK) {
-    yield Buffer.from([...linesOf(records.slice(start, start + RECORDS_PER_CHUNK))].join(''));
+    yield Buffer.from([...toJsonLines(records.slice(start, start + RECORDS_PER_CHUNK))].join(''));
   }
 }
 
@@ -164,7 +164,7 @@ async function readSaltTree(
   session: Session,
   folder: string,
   { master, collections, secrets }: ConversionOptions,
-): Promise<Converted> {
+): Promise<ConversionResult> {
   // Salt itself accepts only a lowercase .sls extension.
   const { files, skipped } = await readFolder(folder, /\.sls$/u);
   const targetMappings = collections.map((text): [string, string] => {
@@ -175,7 +175,7 @@ async function readSaltTree(
   });
   const stored = await readCollections(session, new Set(targetMappings.map(([, id]) => id)));
   const options = { master, secrets, stored, collections: Object.fromEntries(targetMappings) };
-  return checkSecrets(withSkipped(recordsFromSaltTree(files, options), skipped, '.sls'), secrets);
+  return checkSecrets(withSkipped(convertSaltTree(files, options), skipped, '.sls'), secrets);
 }
 
 /** Skips missing collections, because the import will refuse their pillars anyway. */
@@ -199,7 +199,7 @@ async function readCollections(session: Session, ids: Iterable<string>): Promise
 async function readMinionFiles(
   inputPath: string,
   { master, secrets }: ConversionOptions,
-): Promise<Converted> {
+): Promise<ConversionResult> {
   const isFolder = await isDirectory(inputPath);
   const { files, skipped } = isFolder
     ? await readFolder(inputPath, /\.(?:yaml|yml|sls)$/iu)
@@ -209,12 +209,16 @@ async function readMinionFiles(
       };
   const extensions = '.yaml, .yml or .sls';
   if (files.size === 0) throw usageError(`${inputPath} contains no file that ends in ${extensions}`);
-  const converted = recordsFromMinionFiles(files, { master, secrets });
+  const converted = convertMinionFiles(files, { master, secrets });
   return checkSecrets(withSkipped(converted, skipped, extensions), secrets);
 }
 
 /** Reports each skipped file, in case the user meant to include it. */
-function withSkipped(converted: Converted, skipped: readonly string[], extensions: string): Converted {
+function withSkipped(
+  converted: ConversionResult,
+  skipped: readonly string[],
+  extensions: string,
+): ConversionResult {
   const reason = `skipped: only files that end in ${extensions} are read, and hidden folders are ignored`;
   return { ...converted, notes: [...converted.notes, ...skipped.map((file) => ({ file, reason }))] };
 }
@@ -238,7 +242,7 @@ function describeRecord(record: BulkRecord | undefined): string {
 }
 
 /** Refuses a glob that matches nothing, because it is probably a typo that would leave a secret unencrypted. */
-function checkSecrets(converted: Converted, secrets: readonly string[]): Converted {
+function checkSecrets(converted: ConversionResult, secrets: readonly string[]): ConversionResult {
   const unused = secrets.filter((glob) => !converted.sealed.has(glob));
   if (unused.length === 0 || converted.problems.length > 0) return converted;
   throw usageError(`--secret: no pillar name matches ${unused.join(', ')}`);
@@ -258,10 +262,10 @@ async function readFolder(
   const toRelativeName = (filePath: string) => path.relative(folder, filePath).replaceAll(path.sep, '/');
   let bytes = 0;
   const walk = async (dir: string, ancestors: readonly string[]): Promise<void> => {
-    const realDir = await realpath(dir).catch(refuseFile(dir));
+    const realDir = await realpath(dir).catch(createFileErrorHandler(dir));
     if (ancestors.includes(realDir) || ancestors.length > MAX_DEPTH)
       throw usageError(`${dir} contains itself or is nested too deeply: check for a loop of links`);
-    const entries = await readdir(dir).catch(refuseFile(dir));
+    const entries = await readdir(dir).catch(createFileErrorHandler(dir));
     for (const name of entries.sort()) {
       const filePath = path.join(dir, name);
       if (await isDirectory(filePath)) {
@@ -284,11 +288,11 @@ async function readFolder(
 }
 
 async function isDirectory(filePath: string): Promise<boolean> {
-  return (await stat(filePath).catch(refuseFile(filePath))).isDirectory();
+  return (await stat(filePath).catch(createFileErrorHandler(filePath))).isDirectory();
 }
 
 async function readText(filePath: string, maxBytes: number): Promise<string> {
-  const handle = await open(filePath).catch(refuseFile(filePath));
+  const handle = await open(filePath).catch(createFileErrorHandler(filePath));
   try {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -298,12 +302,12 @@ async function readText(filePath: string, maxBytes: number): Promise<string> {
       chunks.push(chunk as Buffer);
     }
     const content = Buffer.concat(chunks);
-    if (isUtf16(content)) throw refusal(`${filePath} is UTF-16; save it as UTF-8`);
+    if (isUtf16(content)) throw refusalError(`${filePath} is UTF-16; save it as UTF-8`);
     return new TextDecoder('utf-8', { fatal: true }).decode(content);
   } catch (error) {
     if (error instanceof ColonnadeError) throw error;
     if (error instanceof TypeError) throw usageError(`${filePath} is not UTF-8`);
-    return refuseFile(filePath)(error as NodeJS.ErrnoException);
+    return createFileErrorHandler(filePath)(error as NodeJS.ErrnoException);
   } finally {
     await handle.close();
   }

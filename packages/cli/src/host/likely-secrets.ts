@@ -1,5 +1,5 @@
 import type { Value } from '@colonnade/value';
-import { isScalarTag, mapMarkers, type Step, sealScalars } from '@colonnade/value/outline';
+import { isScalarTag, mapMarkers, markScalarsSecret, type PathStep } from '@colonnade/value/outline';
 import type { Output } from '../terminal/output.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
 import { looksSecret } from './secret-guess.ts';
@@ -11,7 +11,7 @@ type ImportedRecord = {
   outline?: unknown;
   is_secret?: unknown;
 };
-type SuspectedScalar = { steps: Step[]; exact: Step[]; text: string };
+type SuspectedScalar = { steps: PathStep[]; exact: PathStep[]; text: string };
 
 const MAX_NAMES_LISTED = 20;
 
@@ -45,7 +45,7 @@ export async function reviewSecrets(
     const isSecret = await askYesOrNo(`${name} may hold a secret. Encrypt it`);
     for (const pillar of pillars) {
       if (pillar.outline === undefined) pillar.is_secret = isSecret;
-      else if (isSecret) pillar.outline = sealScalars(pillar.outline as Value);
+      else if (isSecret) pillar.outline = markScalarsSecret(pillar.outline as Value);
     }
   }
 }
@@ -65,7 +65,7 @@ function toReadableValue({ value, outline }: ImportedRecord): unknown {
  * `exact` has its position.
  * @param keys the path to the outline, starting with the pillar's name
  */
-export function suspectedScalars(keys: readonly string[], outline: Value): SuspectedScalar[] {
+export function findSuspectedScalars(keys: readonly string[], outline: Value): SuspectedScalar[] {
   return collectSuspects(keys, toReadableValue({ outline }));
 }
 

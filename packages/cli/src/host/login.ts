@@ -2,30 +2,30 @@ import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { type Api, createApi } from '@colonnade/api-client';
-import { apiTokenId, ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, parseApiTokenId } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { type Session, trustAuthority } from '../session.ts';
+import { type Session, trustCaFile } from '../session.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { countOf } from '../terminal/option-values.ts';
+import { parseIntegerOption } from '../terminal/option-values.ts';
 import { ask, askHidden, canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 import {
-  checkUrl,
   chooseProfile,
-  otherUrlsOf,
+  getEnvVariable,
+  getFallbackUrls,
   type Profile,
-  profileToSave,
-  readPrivate,
+  parseApiUrl,
+  readPrivateFile,
   readProfiles,
+  resolveProfileToSave,
   saveProfile,
-  variable,
   writeProfiles,
 } from './profiles.ts';
 import {
   CALLBACK_PORT,
   describeSignIn,
   fetchGitHubToken,
-  type SignedIn,
+  type SignInResult,
   signInAsJob,
   signInByBrowser,
   signInByDevice,
@@ -37,7 +37,7 @@ const SIGN_IN_ID_LENGTH = 32;
 const NO_GITHUB_TOKEN =
   "GitHub gave this job no ID token: it needs id-token: write, which pull requests from forks don't get";
 
-export const PROFILES = [
+export const PROFILE_COMMANDS = [
   defineCommand({
     path: 'login',
     summary: 'sign in or enter an API token, and save it in a profile',
@@ -73,7 +73,7 @@ export const PROFILES = [
     ],
     async run(session, { options }) {
       const { env, out } = session;
-      const { name, before } = profileToSave(env, session.chosen);
+      const { name, before } = resolveProfileToSave(env, session.chosen);
       const url = await resolveApiUrl(session, before);
       if (url.protocol === 'http:' && !/^(?:localhost|127\..*|\[::1\])$/u.test(url.hostname)) {
         out.note(
@@ -83,8 +83,8 @@ export const PROFILES = [
       const toAbsolutePath = (file: string | undefined) =>
         file === undefined ? undefined : path.resolve(file);
       const caFile = toAbsolutePath(options['ca-file']) ?? before?.ca_file;
-      trustAuthority(caFile);
-      trustAuthority(variable(env, 'COLONNADE_CA_FILE'));
+      trustCaFile(caFile);
+      trustCaFile(getEnvVariable(env, 'COLONNADE_CA_FILE'));
       const address = url.href.replace(/\/$/u, '');
       const signInResult = await signIn(session, createApiForUrl(session, address, ''), options);
       const token =
@@ -101,7 +101,7 @@ export const PROFILES = [
       };
       const file = await saveProfile(env, name, profile);
       const overridingVariable = ['COLONNADE_TOKEN_FILE', 'COLONNADE_TOKEN'].find((variableName) =>
-        variable(env, variableName),
+        getEnvVariable(env, variableName),
       );
       if (signInResult !== undefined && overridingVariable !== undefined)
         out.note(
@@ -194,15 +194,15 @@ export const PROFILES = [
 ];
 
 async function resolveApiUrl({ chosen, env }: Session, existingProfile: Profile | undefined): Promise<URL> {
-  const configuredUrl = chosen.url ?? variable(env, 'COLONNADE_URL') ?? existingProfile?.url;
-  if (configuredUrl !== undefined) return checkUrl(configuredUrl);
+  const configuredUrl = chosen.url ?? getEnvVariable(env, 'COLONNADE_URL') ?? existingProfile?.url;
+  if (configuredUrl !== undefined) return parseApiUrl(configuredUrl);
   if (!canAsk()) throw usageError('no address was specified: use --url');
-  return checkUrl((await ask('Address of pillar-api: ')).trim());
+  return parseApiUrl((await ask('Address of pillar-api: ')).trim());
 }
 
 /** Creates an API client for an address. It fails over to the others in COLONNADE_URLS unless `--url` was given. */
 function createApiForUrl({ env, chosen, signal }: Session, url: string, token: string): Api {
-  const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
+  const otherUrls = chosen.url === undefined ? getFallbackUrls(env, url) : [];
   return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
 }
 
@@ -212,18 +212,19 @@ type SignInOptions = { device: boolean; token: boolean } & Record<
 >;
 
 /** @returns undefined if the user supplies an API token instead */
-async function signIn(session: Session, api: Api, options: SignInOptions): Promise<SignedIn | undefined> {
+async function signIn(session: Session, api: Api, options: SignInOptions): Promise<SignInResult | undefined> {
   const { device, port, ci, 'token-file': file } = options;
   const hasOwnToken = options.token || file !== undefined;
   if ([device, port !== undefined, ci !== undefined || hasOwnToken].filter(Boolean).length > 1)
     throw usageError('choose one way to sign in: --device, --port, --ci, or a token');
   if (ci !== undefined) {
     const gitHubToken = hasOwnToken ? undefined : await fetchGitHubToken(session, api);
-    const hint = variable(session.env, 'GITHUB_ACTIONS') && !hasOwnToken ? NO_GITHUB_TOKEN : undefined;
+    const hint = getEnvVariable(session.env, 'GITHUB_ACTIONS') && !hasOwnToken ? NO_GITHUB_TOKEN : undefined;
     return await signInAsJob(api, ci, gitHubToken ?? (await readToken(file, hint)));
   }
   if (device) return await signInByDevice(session, api);
-  if (port !== undefined) return await signInByBrowser(session, api, countOf('port', port, 1, 65_535));
+  if (port !== undefined)
+    return await signInByBrowser(session, api, parseIntegerOption('port', port, 1, 65_535));
   if (hasOwnToken || !canAsk()) return undefined;
   // An older pillar-api refuses this request.
   const signInInfo = await api.tryCall('GET /sign-in');
@@ -238,8 +239,8 @@ async function signIn(session: Session, api: Api, options: SignInOptions): Promi
  */
 async function endSignIn(session: Session, { url, token = '', ca_file }: Profile): Promise<void> {
   const { out, env } = session;
-  if (apiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
-  trustAuthority(variable(env, 'COLONNADE_CA_FILE') ?? ca_file);
+  if (parseApiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
+  trustCaFile(getEnvVariable(env, 'COLONNADE_CA_FILE') ?? ca_file);
   await createApiForUrl(session, url, token)
     .call('DELETE /sign-in')
     .catch((error: unknown) => {
@@ -253,7 +254,7 @@ async function endSignIn(session: Session, { url, token = '', ca_file }: Profile
 async function readToken(file: string | undefined, noInputAdvice: string | undefined): Promise<string> {
   const token =
     file !== undefined
-      ? readPrivate(file, 'the token file')
+      ? readPrivateFile(file, 'the token file')
       : canAsk()
         ? await askHidden('Token: ')
         : await readText(process.stdin);

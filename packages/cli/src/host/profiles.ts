@@ -4,9 +4,9 @@ import { homedir } from 'node:os';
 import path from 'node:path';
 import { decode, int } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
-import { canonicalText, fromPlain } from '@colonnade/value';
+import { fromPlain, stringifyCanonical } from '@colonnade/value';
 import { z } from 'zod';
-import { refuseFile, usageError } from '../errors.ts';
+import { createFileErrorHandler, usageError } from '../errors.ts';
 
 const zProfile = z.strictObject({
   url: z.string(),
@@ -38,7 +38,7 @@ function getProfilesPath(env: NodeJS.ProcessEnv): string {
 /** @throws ColonnadeError `misconfigured` if the file is readable by others, owned by another user, or invalid */
 export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
   const file = getProfilesPath(env);
-  const text = readPrivate(file, 'the profile file');
+  const text = readPrivateFile(file, 'the profile file');
   if (text === undefined) return EMPTY_PROFILES;
   try {
     return decode(zProfiles, text);
@@ -55,7 +55,7 @@ export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
 export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles): Promise<string> {
   const file = getProfilesPath(env);
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
-  await replaceFile(file, `${canonicalText(fromPlain(JSON.parse(JSON.stringify(profiles))))}\n`, {
+  await replaceFile(file, `${stringifyCanonical(fromPlain(JSON.parse(JSON.stringify(profiles))))}\n`, {
     mode: 0o600,
   });
   return file;
@@ -65,12 +65,12 @@ export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles):
  * Returns the name and current contents of the profile that a sign-in will be saved to.
  * @throws ColonnadeError `misconfigured`
  */
-export function profileToSave(
+export function resolveProfileToSave(
   env: NodeJS.ProcessEnv,
-  selection: Chosen,
+  selection: ProfileSelection,
 ): { name: string; before: Profile | undefined } {
   const { current, profiles } = readProfiles(env);
-  const name = selection.profile ?? variable(env, 'COLONNADE_PROFILE') ?? current;
+  const name = selection.profile ?? getEnvVariable(env, 'COLONNADE_PROFILE') ?? current;
   if (!/^[A-Za-z0-9._-]{1,64}$/u.test(name))
     throw usageError(`"${name}" is not a valid profile name: use up to 64 characters from A–Z a–z 0–9 . _ -`);
   return { name, before: Object.hasOwn(profiles, name) ? profiles[name] : undefined };
@@ -89,7 +89,7 @@ export function saveProfile(env: NodeJS.ProcessEnv, name: string, profile: Profi
  * Reads a file that must be readable only by its owner. Returns undefined if it doesn't exist.
  * @throws ColonnadeError `misconfigured` if others can read it, or if it cannot be read
  */
-export function readPrivate(file: string, label: string): string | undefined {
+export function readPrivateFile(file: string, label: string): string | undefined {
   try {
     const { mode, uid } = lstatSync(file);
     const currentUid = process.getuid?.();
@@ -106,14 +106,14 @@ export function readPrivate(file: string, label: string): string | undefined {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     if (error instanceof Error && 'syscall' in error) {
-      refuseFile(`${label} ${file}`)(error as NodeJS.ErrnoException);
+      createFileErrorHandler(`${label} ${file}`)(error as NodeJS.ErrnoException);
     }
     throw error;
   }
 }
 
 /** The CLI's environment variables, which take precedence over the profile. */
-export const ENVIRONMENT: Readonly<Record<string, string>> = {
+export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string>> = {
   COLONNADE_URL: 'address of pillar-api',
   COLONNADE_URLS:
     'comma-separated addresses of the same pillar-api. If the current address is listed and is unreachable, the others are tried',
@@ -135,7 +135,7 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   NO_COLOR: 'set to any value to turn off bold text',
 };
 
-export type Chosen = { profile: string | undefined; url: string | undefined };
+export type ProfileSelection = { profile: string | undefined; url: string | undefined };
 
 export type ApiSettings = { url: string; token: string; otherUrls?: string[]; caFile: string | undefined };
 export type BusSettings = {
@@ -149,7 +149,7 @@ export type BusSettings = {
 const LOGIN_ADVICE = 'log in with "colonnade login", or set COLONNADE_URL and COLONNADE_TOKEN_FILE';
 
 /** Treats an empty variable as unset. */
-export function variable(env: NodeJS.ProcessEnv, name: string): string | undefined {
+export function getEnvVariable(env: NodeJS.ProcessEnv, name: string): string | undefined {
   return env[name] || undefined;
 }
 
@@ -158,9 +158,9 @@ export function variable(env: NodeJS.ProcessEnv, name: string): string | undefin
  * addresses in COLONNADE_URLS if that list includes it.
  * @throws ColonnadeError `misconfigured`
  */
-export function apiSettings(env: NodeJS.ProcessEnv, selection: Chosen): ApiSettings {
+export function resolveApiSettings(env: NodeJS.ProcessEnv, selection: ProfileSelection): ApiSettings {
   const envToken = readEnvToken(env);
-  const explicitUrl = selection.url ?? variable(env, 'COLONNADE_URL');
+  const explicitUrl = selection.url ?? getEnvVariable(env, 'COLONNADE_URL');
   // Skip the profile when both the address and the token are given, so that it can be missing or unreadable.
   const { name, profile } =
     explicitUrl !== undefined && envToken !== undefined && selection.profile === undefined
@@ -168,9 +168,9 @@ export function apiSettings(env: NodeJS.ProcessEnv, selection: Chosen): ApiSetti
       : chooseProfile(env, selection.profile);
   const url = explicitUrl ?? profile?.url;
   if (url === undefined) throw usageError(`there is no profile "${name}": ${LOGIN_ADVICE}`);
-  checkUrl(url);
-  const caFile = variable(env, 'COLONNADE_CA_FILE') ?? profile?.ca_file;
-  const otherUrls = selection.url === undefined ? otherUrlsOf(env, url) : [];
+  parseApiUrl(url);
+  const caFile = getEnvVariable(env, 'COLONNADE_CA_FILE') ?? profile?.ca_file;
+  const otherUrls = selection.url === undefined ? getFallbackUrls(env, url) : [];
   const connection = { url, caFile, ...(otherUrls.length > 0 && { otherUrls }) };
   if (envToken !== undefined) return { ...connection, token: envToken };
   if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${LOGIN_ADVICE}`);
@@ -185,32 +185,32 @@ export function apiSettings(env: NodeJS.ProcessEnv, selection: Chosen): ApiSetti
  * Ignores COLONNADE_URLS unless it includes the address in use. It may be left over from another installation, which
  * must not get this token.
  */
-export function otherUrlsOf(env: NodeJS.ProcessEnv, currentUrl: string): string[] {
-  const urls = variable(env, 'COLONNADE_URLS')?.split(',') ?? [];
+export function getFallbackUrls(env: NodeJS.ProcessEnv, currentUrl: string): string[] {
+  const urls = getEnvVariable(env, 'COLONNADE_URLS')?.split(',') ?? [];
   if (!urls.includes(currentUrl)) return [];
-  for (const url of urls) checkUrl(url);
+  for (const url of urls) parseApiUrl(url);
   return urls.filter((url) => url !== currentUrl);
 }
 
 /** @throws ColonnadeError `misconfigured` */
-export function busSettings(env: NodeJS.ProcessEnv, selection: Chosen): BusSettings {
+export function resolveBusSettings(env: NodeJS.ProcessEnv, selection: ProfileSelection): BusSettings {
   const { profile } = chooseProfile(env, selection.profile);
-  const url = variable(env, 'COLONNADE_NATS_URL') ?? profile?.nats_url;
-  const file = variable(env, 'COLONNADE_NATS_NKEY_FILE') ?? profile?.nats_nkey_file;
+  const url = getEnvVariable(env, 'COLONNADE_NATS_URL') ?? profile?.nats_url;
+  const file = getEnvVariable(env, 'COLONNADE_NATS_NKEY_FILE') ?? profile?.nats_nkey_file;
   if (url === undefined || file === undefined) {
     const loginCommand = 'colonnade login --nats-url … --nats-nkey-file …';
     throw usageError(
       `this command needs NATS: set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save them in the profile with "${loginCommand}"; npm start writes them to .colonnade/data/cli.env`,
     );
   }
-  const nkeySeed = readPrivate(file, 'the nkey file')?.trim();
+  const nkeySeed = readPrivateFile(file, 'the nkey file')?.trim();
   if (nkeySeed === undefined) throw usageError(`the nkey file ${file} does not exist`);
   return {
     url,
     nkeySeed,
-    caFile: variable(env, 'COLONNADE_NATS_CA_FILE') ?? profile?.nats_ca_file,
-    certFile: variable(env, 'COLONNADE_NATS_CERT_FILE'),
-    keyFile: variable(env, 'COLONNADE_NATS_KEY_FILE'),
+    caFile: getEnvVariable(env, 'COLONNADE_NATS_CA_FILE') ?? profile?.nats_ca_file,
+    certFile: getEnvVariable(env, 'COLONNADE_NATS_CERT_FILE'),
+    keyFile: getEnvVariable(env, 'COLONNADE_NATS_KEY_FILE'),
   };
 }
 
@@ -223,7 +223,7 @@ export function chooseProfile(
   requestedName: string | undefined,
 ): { name: string; profile: Profile | undefined } {
   const { current, profiles } = readProfiles(env);
-  const explicitName = requestedName ?? variable(env, 'COLONNADE_PROFILE');
+  const explicitName = requestedName ?? getEnvVariable(env, 'COLONNADE_PROFILE');
   const name = explicitName ?? current;
   const profile = Object.hasOwn(profiles, name) ? profiles[name] : undefined;
   if (explicitName !== undefined && profile === undefined) {
@@ -234,15 +234,15 @@ export function chooseProfile(
 }
 
 function readEnvToken(env: NodeJS.ProcessEnv): string | undefined {
-  const file = variable(env, 'COLONNADE_TOKEN_FILE');
-  if (!file) return variable(env, 'COLONNADE_TOKEN');
-  const token = readPrivate(file, 'the token file')?.trim();
+  const file = getEnvVariable(env, 'COLONNADE_TOKEN_FILE');
+  if (!file) return getEnvVariable(env, 'COLONNADE_TOKEN');
+  const token = readPrivateFile(file, 'the token file')?.trim();
   if (!token) throw usageError(`COLONNADE_TOKEN_FILE: ${file} does not exist, or is empty`);
   return token;
 }
 
 /** @throws ColonnadeError `misconfigured` */
-export function checkUrl(text: string): URL {
+export function parseApiUrl(text: string): URL {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/u.test(url.protocol)) {
     throw usageError(`"${text}" is not a valid pillar-api URL: it must begin with https:// or http://`);

@@ -2,15 +2,15 @@ import { open, stat } from 'node:fs/promises';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   asJson,
-  orderedText,
+  type ParsedInput,
+  parseUserInput,
   parseValue,
-  readTyped,
-  type Typed,
+  stringifyOrdered,
   type Value,
   ValueError,
 } from '@colonnade/value';
-import { refuseFile, usageError } from '../errors.ts';
-import { warnOfRespellings } from '../terminal/input.ts';
+import { createFileErrorHandler, usageError } from '../errors.ts';
+import { warnAboutRespellings } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 
 /** The input to an import. A file can be opened repeatedly, but standard input only once. */
@@ -30,7 +30,7 @@ const MAX_LIST_BYTES = 64 * 1024 * 1024;
  * @throws ColonnadeError `misconfigured` if there are no records | `value_invalid` with the error's location |
  * `too_large`
  */
-export async function openRecords(
+export async function openRecordFile(
   out: Output,
   file: string,
   format: ImportSource['format'],
@@ -39,7 +39,7 @@ export async function openRecords(
   const peekedChunks: Uint8Array[] = [];
   let text = '';
   while (isBlank(text, format)) {
-    const next = await chunks.next().catch(refuseFile(file));
+    const next = await chunks.next().catch(createFileErrorHandler(file));
     if (next.done) throw usageError(`${file === '-' ? 'standard input' : file} contains no records`);
     peekedChunks.push(next.value);
     text = Buffer.from(next.value).toString();
@@ -63,7 +63,8 @@ export async function openRecords(
   if (format === 'json' && /^\s*\{(?:[^\n]*[,{[])?[ \t\r]*\n/u.test(text))
     throw usageError(`${file}: a record spans several lines; put each record on one line: jq -c . FILE`);
   // A pipe can be read only once.
-  if (file !== '-' && (await stat(file)).isFile()) checkCount(file, await countRecords(file, format));
+  if (file !== '-' && (await stat(file)).isFile())
+    assertRecordCountWithinLimit(file, await countRecords(file, format));
   return source;
 }
 
@@ -72,7 +73,7 @@ export async function openRecords(
  * to the limit.
  * @throws ColonnadeError `too_large`
  */
-export function checkCount(label: string, recordCount: number): void {
+export function assertRecordCountWithinLimit(label: string, recordCount: number): void {
   if (recordCount <= LIMITS.importRecords) return;
   const reason = `${label} has ${recordCount} records, but an import is limited to ${LIMITS.importRecords}`;
   throw new ColonnadeError('too_large', `${reason}; split it. Nothing was sent`);
@@ -81,7 +82,7 @@ export function checkCount(label: string, recordCount: number): void {
 /** Returns a lower bound, because it counts only the lines that definitely belong to separate records. */
 async function countRecords(file: string, format: ImportSource['format']): Promise<number> {
   const start = format === 'json' ? /^\s*\{/u : /^kind:/u;
-  await using handle = await open(file).catch(refuseFile(file));
+  await using handle = await open(file).catch(createFileErrorHandler(file));
   let records = 0;
   for await (const line of handle.readLines()) if (start.test(line)) records += 1;
   return records;
@@ -89,7 +90,7 @@ async function countRecords(file: string, format: ImportSource['format']): Promi
 
 async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
   if (file === '-') return process.stdin;
-  const handle = await open(file).catch(refuseFile(file));
+  const handle = await open(file).catch(createFileErrorHandler(file));
   if (!(await handle.stat()).isDirectory()) return handle.createReadStream();
   await handle.close();
   throw usageError(`${file} is a folder`);
@@ -126,10 +127,10 @@ async function openJsonList(
   const list = readList(file, bytes);
   if (list === undefined) return { format: 'json', open: async () => toAsyncIterable([bytes]) };
   const records = list.value as readonly Value[];
-  checkCount(file, records.length);
-  warnOfRespellings(out, file, list, 'perhaps');
+  assertRecordCountWithinLimit(file, records.length);
+  warnAboutRespellings(out, file, list, 'perhaps');
   if (records.length === 0) throw usageError(`${file} contains no records`);
-  const lines = records.map((record) => Buffer.from(`${orderedText(record)}\n`));
+  const lines = records.map((record) => Buffer.from(`${stringifyOrdered(record)}\n`));
   return { format: 'json', open: async () => toAsyncIterable(lines), describe: String };
 }
 
@@ -138,10 +139,10 @@ async function* toAsyncIterable(chunks: readonly Uint8Array[]) {
 }
 
 /** @returns undefined if each line is a separate list, which the API accepts as is */
-function readList(file: string, bytes: Buffer): Typed | undefined {
+function readList(file: string, bytes: Buffer): ParsedInput | undefined {
   const limits = { maxBytes: MAX_LIST_BYTES, maxDepth: LIMITS.messageDepth + 1 };
   try {
-    return readTyped(bytes, asJson, limits);
+    return parseUserInput(bytes, asJson, limits);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     const end = bytes.indexOf('\n');

@@ -1,14 +1,14 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
-import { PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
+import { PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { allFields, show } from '../terminal/answers.ts';
+import { getAllFields, showResult } from '../terminal/answers.ts';
 
 const BUNDLED_MODULE_DIR = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
 
-export const saltModule = defineCommand({
+export const saltModuleCommand = defineCommand({
   path: 'master module',
   summary: 'write this version’s Salt module to a folder',
   details:
@@ -16,7 +16,7 @@ export const saltModule = defineCommand({
   args: { dir: { help: 'a new folder, or one that holds an earlier module' } },
   examples: [['master module colonnade_salt', 'then add the folder to the master’s module_dirs']],
   async run(session, { args }) {
-    requirePackage('"colonnade master module"');
+    requireFullPackage('"colonnade master module"');
     const folder = path.resolve(args.dir);
     if (!canReplace(folder)) throw usageError(`${args.dir} contains other files: choose a new folder`);
     try {
@@ -24,7 +24,7 @@ export const saltModule = defineCommand({
     } catch (error) {
       throw usageError(`${args.dir} cannot be written: ${(error as Error).message}`);
     }
-    await show(session, { folder }, allFields);
+    await showResult(session, { folder }, getAllFields);
     session.out.note(
       `Add "module_dirs: [${folder}]" to the master's configuration, and restart salt-master.`,
     );

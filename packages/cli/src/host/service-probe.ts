@@ -2,7 +2,7 @@ import type { ConsumerLag, Inspector, ServiceInstance } from '@colonnade/bus';
 import { AUDIT_STREAM } from '@colonnade/contracts';
 
 /** The timeout for the first attempt. A service that takes longer is reported as slow. */
-export const PROMPT_MS = 1000;
+export const FIRST_PROBE_TIMEOUT_MS = 1000;
 
 export type ServiceProbe = {
   services: ServiceInstance[];
@@ -24,7 +24,10 @@ export async function probeServices(
 ): Promise<ServiceProbe> {
   const findMissing = (instances: readonly ServiceInstance[]) =>
     requiredServices.filter((name) => !instances.some((instance) => instance.name === name));
-  const [fastServices, consumers] = await Promise.all([inspector.services(PROMPT_MS), inspector.consumers()]);
+  const [fastServices, consumers] = await Promise.all([
+    inspector.services(FIRST_PROBE_TIMEOUT_MS),
+    inspector.consumers(),
+  ]);
   const services = findMissing(fastServices).length > 0 ? await inspector.services(timeoutMs) : fastServices;
   return {
     services,

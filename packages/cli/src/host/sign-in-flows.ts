@@ -4,13 +4,13 @@ import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Answer, Api, Body } from '@colonnade/api-client';
-import { ColonnadeError, quantity, type ScopedRole } from '@colonnade/contracts';
+import type { Api, OperationBody, OperationResponse } from '@colonnade/api-client';
+import { ColonnadeError, formatQuantity, type ScopedRole } from '@colonnade/contracts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { variable } from './profiles.ts';
+import { getEnvVariable } from './profiles.ts';
 
-export type SignedIn = Extract<Answer<'POST /sign-in'>, { token: string }>;
+export type SignInResult = Extract<OperationResponse<'POST /sign-in'>, { token: string }>;
 
 export const CALLBACK_PORT = 8765;
 const BROWSER_TIMEOUT_MS = 10 * 60_000;
@@ -22,7 +22,7 @@ const createRandomString = () => randomBytes(32).toString('base64url');
 const computeCodeChallenge = (verifier: string) => hash('sha256', verifier, 'base64url');
 
 /** Opens the issuer's page in the user's browser, and waits for the redirect on a local port. */
-export async function signInByBrowser(session: Session, api: Api, port: number): Promise<SignedIn> {
+export async function signInByBrowser(session: Session, api: Api, port: number): Promise<SignInResult> {
   const [state, verifier] = [createRandomString(), createRandomString()];
   const redirect_uri = `http://127.0.0.1:${port}/callback`;
   const query = { redirect_uri, state, code_challenge: computeCodeChallenge(verifier) };
@@ -68,7 +68,7 @@ function openBrowser({ env, out }: Session, address: string): void {
   // Allow only web URLs, because the opener would also run files and other schemes' handlers.
   if (!/^https?:\/\//u.test(address))
     throw new ColonnadeError('internal', "the issuer's address is not an HTTP or HTTPS URL");
-  const opener = variable(env, 'BROWSER') ?? (process.platform === 'darwin' ? 'open' : 'xdg-open');
+  const opener = getEnvVariable(env, 'BROWSER') ?? (process.platform === 'darwin' ? 'open' : 'xdg-open');
   spawn(opener, [address], { stdio: 'ignore', detached: true, env })
     .on('error', () => out.note(`could not start ${opener}: open the address yourself`))
     .unref();
@@ -78,7 +78,7 @@ function openBrowser({ env, out }: Session, address: string): void {
  * Shows a code and polls until the user enters it at the issuer. There is no local timeout, because the issuer reports
  * when the code expires.
  */
-export async function signInByDevice({ out, signal }: Session, api: Api): Promise<SignedIn> {
+export async function signInByDevice({ out, signal }: Session, api: Api): Promise<SignInResult> {
   const verifier = createRandomString();
   const authorization = await api.call('POST /sign-in/device', {
     body: { code_challenge: computeCodeChallenge(verifier) },
@@ -96,7 +96,7 @@ export async function signInByDevice({ out, signal }: Session, api: Api): Promis
 }
 
 /** Signs in a CI job with its platform's token. */
-export function signInAsJob(api: Api, rule: string, token: string): Promise<SignedIn> {
+export function signInAsJob(api: Api, rule: string, token: string): Promise<SignInResult> {
   return completeSignIn(api, { ci: rule, token });
 }
 
@@ -105,7 +105,7 @@ export function signInAsJob(api: Api, rule: string, token: string): Promise<Sign
  * @returns undefined outside GitHub Actions, or if the job lacks the `id-token: write` permission
  */
 export async function fetchGitHubToken({ env, signal }: Session, api: Api): Promise<string | undefined> {
-  const address = variable(env, 'ACTIONS_ID_TOKEN_REQUEST_URL');
+  const address = getEnvVariable(env, 'ACTIONS_ID_TOKEN_REQUEST_URL');
   if (address === undefined) return undefined;
   const url = new URL(address);
   url.searchParams.set('audience', (await api.call('GET /sign-in')).audience ?? '');
@@ -126,17 +126,18 @@ export async function fetchGitHubToken({ env, signal }: Session, api: Api): Prom
   }
 }
 
-async function completeSignIn(api: Api, body: Body<'POST /sign-in'>): Promise<SignedIn> {
+async function completeSignIn(api: Api, body: OperationBody<'POST /sign-in'>): Promise<SignInResult> {
   const response = await api.call('POST /sign-in', { body });
   if ('token' in response) return response;
   throw new ColonnadeError('internal', 'pillar-api did not return a token');
 }
 
 /** For example: `Signed in as ci/estate (editor of web) for 15 minutes.` */
-export function describeSignIn({ sub, roles, scoped_roles, created_at, expires_at }: SignedIn): string {
+export function describeSignIn({ sub, roles, scoped_roles, created_at, expires_at }: SignInResult): string {
   const roleSummary = [...roles, ...scoped_roles.map(describeScope)].join('; ') || 'no role';
   const minutes = Math.round((Date.parse(expires_at ?? created_at) - Date.parse(created_at)) / 60_000);
-  const lifetime = minutes % 60 === 0 ? quantity(minutes / 60, 'hour') : quantity(minutes, 'minute');
+  const lifetime =
+    minutes % 60 === 0 ? formatQuantity(minutes / 60, 'hour') : formatQuantity(minutes, 'minute');
   return `Signed in as ${sub} (${roleSummary}) for ${lifetime}.`;
 }
 

@@ -1,14 +1,14 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
+import { PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { countOf } from '../terminal/option-values.ts';
+import { parseIntegerOption } from '../terminal/option-values.ts';
 
 /** The exit code for a component that failed to start. */
 const EXIT_NOT_STARTED = 1;
 
-export const start = defineCommand({
+export const startCommand = defineCommand({
   path: 'start',
   summary: 'run Colonnade on this host, with sample data',
   details:
@@ -52,10 +52,12 @@ export const start = defineCommand({
       once: options.once,
       empty: options.empty,
       data: options.data,
-      mergers: countOf('mergers', options.mergers ?? '1', 1, 16),
-      httpPort: countOf('port', options.port ?? '0', 0, 65_535),
+      mergers: parseIntegerOption('mergers', options.mergers ?? '1', 1, 16),
+      httpPort: parseIntegerOption('port', options.port ?? '0', 0, 65_535),
       exchangePort:
-        options.exchange === undefined ? undefined : countOf('exchange', options.exchange, 0, 65_535),
+        options.exchange === undefined
+          ? undefined
+          : parseIntegerOption('exchange', options.exchange, 0, 65_535),
       eventsMib: readSizeMib('EVENTS_MAX_MIB', env),
       serviceEventsMib: readSizeMib('SERVICE_EVENTS_MAX_MIB', env),
       auditMib: readSizeMib('AUDIT_MAX_MIB', env),
@@ -64,7 +66,7 @@ export const start = defineCommand({
       auditWebhook: resolveFileOption('--audit-webhook', options['audit-webhook']),
       kubeconfig: resolveFileOption('--kubeconfig', options.kubeconfig),
     };
-    requirePackage('"colonnade start"');
+    requireFullPackage('"colonnade start"');
     const embedded = await import('@colonnade/embedded/start');
     try {
       await embedded.start({ ...startOptions, json, env, command: getCliInvocation(env) });
@@ -91,5 +93,5 @@ function resolveFileOption(name: string, filePath: string | undefined): string |
 
 function readSizeMib(name: string, env: NodeJS.ProcessEnv): number | undefined {
   const mib = env[name];
-  return mib ? countOf(name, mib, 16, 99_999) : undefined;
+  return mib ? parseIntegerOption(name, mib, 16, 99_999) : undefined;
 }

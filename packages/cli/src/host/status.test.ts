@@ -5,7 +5,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Session } from '../session.ts';
 import type { ServiceProbe } from './service-probe.ts';
-import { findProblems } from './status.ts';
+import { findHealthProblems } from './status.ts';
 
 test('without pillar-api, each problem is listed once, a slow hook is a warning, and a slow service is not missing', async () => {
   const flows = [
@@ -25,7 +25,7 @@ test('without pillar-api, each problem is listed once, a slow hook is a warning,
   const notes: string[] = [];
   const out = { note: (text: string) => notes.push(text) };
   const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {}, out } as unknown as Session;
-  const problems = await findProblems(session, inspector, { needed: [], probe }, 1000);
+  const problems = await findHealthProblems(session, inspector, { needed: [], probe }, 1000);
   const titles = problems.map(({ title }) => title);
   assert.equal(problems.filter(({ check }) => check === 'dropping').length, 1);
   assert.match(String(notes), /^warning: Events held up by the hook 10-slow/u);
@@ -38,6 +38,6 @@ test('a failed survey is reported with its cause', async () => {
   await using home = await tempDir('status');
   const session = { env: { XDG_CONFIG_HOME: home.path }, chosen: {} } as unknown as Session;
   const probes = { needed: [], probe: Promise.resolve({} as ServiceProbe) };
-  const [problem] = await findProblems(session, { survey } as unknown as Inspector, probes, 1000);
+  const [problem] = await findHealthProblems(session, { survey } as unknown as Inspector, probes, 1000);
   assert.match(String(problem?.detail), /NATS has no leader/u);
 });

@@ -1,33 +1,33 @@
-import { type ApiAnswer, createApiClient } from '@colonnade/api-client';
-import type { ConsumerLag, Inspector, ServiceInstance, StreamFill } from '@colonnade/bus';
-import { PROCESS_CHECKS, runChecks, STREAM_CHECKS } from '@colonnade/bus/health-checks';
-import { dateBacklogs } from '@colonnade/bus/judge-flows';
-import { findSilent } from '@colonnade/bus/judge-processes';
+import { type ApiClientResponse, createApiClient } from '@colonnade/api-client';
+import type { ConsumerLag, Inspector, ServiceInstance, StreamStatus } from '@colonnade/bus';
+import { PROCESS_CHECKS, runHealthChecks, STREAM_CHECKS } from '@colonnade/bus/health-checks';
+import { computeBacklogAges } from '@colonnade/bus/judge-flows';
+import { findUnresponsiveServices } from '@colonnade/bus/judge-processes';
 import {
+  buildUnknownFinding,
   ColonnadeError,
-  describeProblem,
-  type Evidence,
+  describeHealthProblem,
+  type EvidenceSource,
   type HealthProblem,
   type HealthReport,
-  listProblems,
+  listHealthProblems,
   OPTIONAL_SERVICES,
-  RESTART_NATS,
+  RESTART_NATS_ADVICE,
   SERVICES,
   toColonnadeError,
-  unknownState,
 } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
-import { type Session, trustAuthority } from '../session.ts';
-import { secondsIfGiven } from '../terminal/option-values.ts';
+import { type Session, trustCaFile } from '../session.ts';
+import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import type { Output } from '../terminal/output.ts';
-import { apiSettings, variable } from './profiles.ts';
-import { PROMPT_MS, probeServices, type ServiceProbe } from './service-probe.ts';
+import { getEnvVariable, resolveApiSettings } from './profiles.ts';
+import { FIRST_PROBE_TIMEOUT_MS, probeServices, type ServiceProbe } from './service-probe.ts';
 
 const TIMEOUT_S = 5n;
 const MIB = 1024 * 1024;
-export const status = defineCommand({
+export const statusCommand = defineCommand({
   path: 'status',
   summary: 'show which services are running, and how full the NATS streams are',
   details:
@@ -49,9 +49,9 @@ export const status = defineCommand({
   async run(session, { options }) {
     const expected = new Set([
       ...options.expect,
-      ...(variable(session.env, 'COLONNADE_EXPECT') ?? '').split(/[ ,]+/u),
+      ...(getEnvVariable(session.env, 'COLONNADE_EXPECT') ?? '').split(/[ ,]+/u),
     ]);
-    const timeoutMs = Number(secondsIfGiven('timeout', options.timeout) ?? TIMEOUT_S) * 1000;
+    const timeoutMs = Number(parseOptionalSeconds('timeout', options.timeout) ?? TIMEOUT_S) * 1000;
     await using inspector = await session.inspector(timeoutMs);
     const requiredServices = [...SERVICES]
       .filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name))
@@ -62,12 +62,12 @@ export const status = defineCommand({
         probe,
         inspector.storage(),
         findApiFailures(session, timeoutMs),
-        findProblems(session, inspector, { needed: requiredServices, probe }, timeoutMs),
+        findHealthProblems(session, inspector, { needed: requiredServices, probe }, timeoutMs),
       ]);
     const unreachable = [...new Set(streams.flatMap(({ behind }) => behind))].sort();
     const faults = [
       ...unreachable.map((name) => `the NATS server ${name} is unreachable`),
-      ...unstored.map((name) => `NATS stores nothing in ${name}. ${RESTART_NATS}`),
+      ...unstored.map((name) => `NATS stores nothing in ${name}. ${RESTART_NATS_ADVICE}`),
       ...apiFailures,
     ];
     if (session.json) {
@@ -76,19 +76,20 @@ export const status = defineCommand({
       await showServices(session.out, services);
       await showStreams(session.out, streams);
       await showConsumers(session.out, consumers, unread);
-      for (const { name, rttMs } of services.filter((service) => service.rttMs > PROMPT_MS))
+      for (const { name, rttMs } of services.filter((service) => service.rttMs > FIRST_PROBE_TIMEOUT_MS))
         session.out.note(`${name} is slow: it answered after ${(rttMs / 1000).toFixed(1)} s`);
       for (const name of missing) session.out.note(`${name} does not answer`);
       for (const name of unread) session.out.note(`${name} has no active reader`);
       for (const failure of faults) session.out.note(failure);
-      for (const problem of problems) session.out.note(`${problem.urgency}: ${describeProblem(problem)}`);
+      for (const problem of problems)
+        session.out.note(`${problem.urgency}: ${describeHealthProblem(problem)}`);
     }
     return missing.length + unread.length + faults.length === 0 ? EXIT.ok : EXIT.differs;
   },
 });
 
 /** Asks pillar-api for its problems, and prints its warnings. Without its report, this runs the checks that need only NATS. */
-export async function findProblems(
+export async function findHealthProblems(
   { env, chosen, out, json }: Session,
   inspector: Inspector,
   { needed, probe }: { needed: readonly string[]; probe: Promise<ServiceProbe> },
@@ -98,8 +99,8 @@ export async function findProblems(
     if (!json) for (const warning of warnings) out.note(`warning: ${warning}`);
   };
   try {
-    const { url, otherUrls = [], token, caFile } = apiSettings(env, chosen);
-    trustAuthority(caFile);
+    const { url, otherUrls = [], token, caFile } = resolveApiSettings(env, chosen);
+    trustCaFile(caFile);
     const { answer } = await fetchWithFailover([url, ...otherUrls], '/health', token, timeoutMs);
     const { problems, warnings } = (answer.value ?? {}) as Partial<HealthReport>;
     warn(warnings);
@@ -108,8 +109,8 @@ export async function findProblems(
     if (!(error instanceof ColonnadeError)) throw error;
   }
   const advice = 'Only some checks ran, so run "colonnade health" to see the rest.';
-  const buildUnreportedFinding = (cause?: string, ...missingEvidence: Evidence[]) =>
-    unknownState(
+  const buildUnreportedFinding = (cause?: string, ...missingEvidence: EvidenceSource[]) =>
+    buildUnknownFinding(
       "pillar-api's report",
       cause === undefined ? advice : `${advice} NATS failed too: ${cause}`,
       ['store', 'exchange', 'hook-runner', 'tls-rotator', ...missingEvidence],
@@ -117,23 +118,26 @@ export async function findProblems(
   // The other probes decide whether a failure of NATS ends the command.
   const survey = await inspector.survey().catch(toColonnadeError);
   if (survey instanceof ColonnadeError)
-    return listProblems([buildUnreportedFinding(survey.message, 'nats', 'vitals', 'streams')]);
+    return listHealthProblems([buildUnreportedFinding(survey.message, 'nats', 'vitals', 'streams')]);
   const { streams, consumers, vitals, storageFault } = survey;
   // The probe waits longer than the survey, so a slow service is not taken for a missing one.
   const { services } = await probe;
-  const missing: Evidence[] = storageFault === undefined ? [] : ['streams'];
-  const [pinged, silent] = [services.map(({ name }) => name), findSilent({ services, vitals }, needed)];
+  const missing: EvidenceSource[] = storageFault === undefined ? [] : ['streams'];
+  const [pinged, silent] = [
+    services.map(({ name }) => name),
+    findUnresponsiveServices({ services, vitals }, needed),
+  ];
   const evidence = {
     ...survey,
     services,
     missing,
     pinged,
     silent,
-    backlogs: dateBacklogs(streams, consumers),
+    backlogs: computeBacklogAges(streams, consumers),
   };
-  const findings = await runChecks([...PROCESS_CHECKS, ...Object.values(STREAM_CHECKS)], evidence);
+  const findings = await runHealthChecks([...PROCESS_CHECKS, ...Object.values(STREAM_CHECKS)], evidence);
   warn(findings.flatMap(({ warning }) => warning ?? []));
-  return listProblems([...findings, buildUnreportedFinding(storageFault, ...missing)]);
+  return listHealthProblems([...findings, buildUnreportedFinding(storageFault, ...missing)]);
 }
 
 const FAILURE_BY_CHECK: Readonly<Record<string, string>> = {
@@ -149,8 +153,8 @@ const UNCHECKED_MESSAGE = 'the store and the exchange were not checked';
  */
 async function findApiFailures({ env, chosen, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
-    const { url: primaryUrl, otherUrls = [], token, caFile } = apiSettings(env, chosen);
-    trustAuthority(caFile);
+    const { url: primaryUrl, otherUrls = [], token, caFile } = resolveApiSettings(env, chosen);
+    trustCaFile(caFile);
     const { url, answer } = await fetchWithFailover([primaryUrl, ...otherUrls], '/readyz', token, timeoutMs);
     const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
@@ -178,7 +182,7 @@ async function fetchWithFailover(
   path: string,
   token: string,
   timeoutMs: number,
-): Promise<{ url: string; answer: ApiAnswer }> {
+): Promise<{ url: string; answer: ApiClientResponse }> {
   try {
     return { url, answer: await createApiClient(url, token, { timeoutMs }).send('GET', path) };
   } catch (error) {
@@ -205,10 +209,10 @@ async function showServices(out: Output, services: readonly ServiceInstance[]): 
   await out.line('');
 }
 
-async function showStreams(out: Output, streams: readonly StreamFill[]): Promise<void> {
-  const formatFillPercent = ({ bytes, maxBytes }: StreamFill) =>
+async function showStreams(out: Output, streams: readonly StreamStatus[]): Promise<void> {
+  const formatFillPercent = ({ bytes, maxBytes }: StreamStatus) =>
     maxBytes > 0 ? `${((100 * bytes) / maxBytes).toFixed(1)} %` : '-';
-  const table = out.table<StreamFill>([
+  const table = out.table<StreamStatus>([
     { title: 'STREAM', of: (stream) => stream.name },
     { title: 'MESSAGES', of: (stream) => String(stream.messages), align: 'right' },
     { title: 'MIB', of: (stream) => (stream.bytes / MIB).toFixed(1), align: 'right' },

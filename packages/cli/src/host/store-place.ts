@@ -1,19 +1,19 @@
-import type { EstatePlace } from '@colonnade/estate-store';
+import type { EstateLocation } from '@colonnade/estate-store';
 import { usageError } from '../errors.ts';
-import { readPrivate } from './profiles.ts';
+import { readPrivateFile } from './profiles.ts';
 
 /**
  * Builds an estate's connection settings. The password always comes from a file, never from the command line.
  * @throws ColonnadeError `misconfigured` naming the option
  */
-export async function readPlace(
+export async function readStoreLocation(
   option: string,
   url: string,
   options: Record<
     'user' | 'password-file' | 'auth-database' | 'ca-file' | 'certificate-key-file',
     string | undefined
   >,
-): Promise<EstatePlace> {
+): Promise<EstateLocation> {
   const { user, 'password-file': passwordFile, 'auth-database': authDatabase, 'ca-file': caFile } = options;
   if (/^mongodb.*@/su.test(url))
     throw usageError(
@@ -22,7 +22,7 @@ export async function readPlace(
   const location = await parseStoreUrl(option, url);
   if (location.kind === 'sqlite') return location;
   const password =
-    passwordFile === undefined ? undefined : readPrivate(passwordFile, 'the password file')?.trimEnd();
+    passwordFile === undefined ? undefined : readPrivateFile(passwordFile, 'the password file')?.trimEnd();
   if (passwordFile !== undefined && password === undefined)
     throw usageError(`${passwordFile} does not exist`);
   const certificateKeyFile = options['certificate-key-file'];
@@ -30,11 +30,11 @@ export async function readPlace(
   return { ...location, user, password, authDatabase, ...(isTls && { tls: { caFile, certificateKeyFile } }) };
 }
 
-async function parseStoreUrl(option: string, url: string): Promise<EstatePlace> {
+async function parseStoreUrl(option: string, url: string): Promise<EstateLocation> {
   // Import lazily, because this package loads both store drivers, which other commands don't need.
-  const { parsePlace } = await import('@colonnade/estate-store');
+  const { parseEstateLocation } = await import('@colonnade/estate-store');
   try {
-    return parsePlace(url);
+    return parseEstateLocation(url);
   } catch (error) {
     throw usageError(`--${option} ${error instanceof Error ? error.message : String(error)}`);
   }

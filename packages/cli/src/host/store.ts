@@ -1,9 +1,9 @@
 import { fromPlain } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { createProgress } from '../terminal/output.ts';
-import { readPlace } from './store-place.ts';
+import { readStoreLocation } from './store-place.ts';
 
-export const STORES = [
+export const STORE_COMMANDS = [
   defineCommand({
     path: 'store copy',
     group: 'copy all data between SQLite and MongoDB',
@@ -50,8 +50,8 @@ export const STORES = [
         user: destinationUser,
         'password-file': otherOptions['to-password-file'],
       };
-      const from = await readPlace('from', options.from, sourceOptions);
-      const to = await readPlace('to', options.to, destinationOptions);
+      const from = await readStoreLocation('from', options.from, sourceOptions);
+      const to = await readStoreLocation('to', options.to, destinationOptions);
       using progress = createProgress();
       const { copyStore } = await import('@colonnade/estate-store');
       const report = await copyStore(from, to, {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Given } from '../command.ts';
+import type { CommandInput } from '../command.ts';
 import type { Session } from '../session.ts';
-import { TLS } from './tls.ts';
+import { TLS_COMMANDS } from './tls.ts';
 
 function buildReport(name: string, status: string, reason: string, message: string) {
   const conditions = [
@@ -25,7 +25,7 @@ test('the list warns of a rotation that is Ready but Degraded, and still exits w
     }),
     out: { table: () => ({ async add() {} }), note: (text: string) => notes.push(text) },
   } as unknown as Session;
-  const status = TLS.find(({ path }) => path.join(' ') === 'tls status') ?? assert.fail();
-  assert.equal(await status.run(session, { args: {}, options: {} } as Given), 0);
+  const status = TLS_COMMANDS.find(({ path }) => path.join(' ') === 'tls status') ?? assert.fail();
+  assert.equal(await status.run(session, { args: {}, options: {} } as CommandInput), 0);
   assert.deepEqual(notes, ['warning: common is Degraded (ChainIncomplete): append the intermediate']);
 });

@@ -1,6 +1,6 @@
 import {
   ColonnadeError,
-  quantity,
+  formatQuantity,
   startCall,
   type TlsReport,
   type TlsStep,
@@ -17,7 +17,7 @@ import type { Output } from '../terminal/output.ts';
 const STATUS_TIMEOUT_MS = 5000;
 /** Allows for the 15 s that the rotator waits for an unresponsive node. */
 const PLAN_TIMEOUT_MS = 45_000;
-export const TLS = [
+export const TLS_COMMANDS = [
   defineCommand({
     path: 'tls plan',
     group: 'follow the rotation of ingress certificates in Kubernetes',
@@ -199,5 +199,5 @@ async function printHosts(out: Output, { served, source }: TlsReport): Promise<v
     },
   ]);
   await table.add(served.hosts);
-  if (served.hosts_left_off > 0) out.note(quantity(served.hosts_left_off, 'more host'));
+  if (served.hosts_left_off > 0) out.note(formatQuantity(served.hosts_left_off, 'more host'));
 }

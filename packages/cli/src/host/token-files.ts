@@ -2,12 +2,12 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import { refusal } from '../errors.ts';
+import { refusalError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, show, textOf } from '../terminal/answers.ts';
-import { secondsIfGiven } from '../terminal/option-values.ts';
-import { ageText } from '../terminal/times.ts';
-import { tellWritten } from '../terminal/written.ts';
+import { formatValue, getAllFields, showResult } from '../terminal/answers.ts';
+import { parseOptionalSeconds } from '../terminal/option-values.ts';
+import { formatAge } from '../terminal/times.ts';
+import { printWriteSummary } from '../terminal/written.ts';
 
 /** Writes each one-time credential to a new file with mode 0600, in a folder with mode 0700. */
 export async function saveCredentials(dir: string, files: Readonly<Record<string, string>>): Promise<void> {
@@ -21,7 +21,7 @@ export async function saveCredentials(dir: string, files: Readonly<Record<string
  * Checks that these files can be created. Call this before creating the credentials, which are shown only once.
  * @throws ColonnadeError `misconfigured`
  */
-export async function checkFolder(dir: string, names: readonly string[]): Promise<void> {
+export async function assertCanCreateFiles(dir: string, names: readonly string[]): Promise<void> {
   try {
     await mkdir(dir, { recursive: true, mode: 0o700 });
     for (const name of names) {
@@ -32,7 +32,7 @@ export async function checkFolder(dir: string, names: readonly string[]): Promis
   } catch (error) {
     const { code, message, syscall, path: file } = error as NodeJS.ErrnoException;
     if (code === 'EEXIST' && syscall === 'open')
-      throw refusal(`${file} exists and will not be overwritten; choose another folder`);
+      throw refusalError(`${file} exists and will not be overwritten; choose another folder`);
     throw new ColonnadeError('misconfigured', `new files cannot be created in ${dir}: ${code ?? message}`);
   }
 }
@@ -52,29 +52,29 @@ export async function saveToken({ out }: Session, dir: string, token: string): P
 }
 
 /** Creates a token and shows it, or saves it and shows only the other fields. */
-export async function makeToken(
+export async function createAndShowToken(
   session: Session,
   saveDir: string | undefined,
   create: () => Promise<ValueObject>,
 ): Promise<void> {
-  if (saveDir !== undefined) await checkFolder(saveDir, ['token']);
+  if (saveDir !== undefined) await assertCanCreateFiles(saveDir, ['token']);
   const value = await create();
   const { token, ...rest } = value;
-  if (saveDir !== undefined) await saveCredentials(saveDir, { token: textOf(token) });
+  if (saveDir !== undefined) await saveCredentials(saveDir, { token: formatValue(token) });
   const file = saveDir === undefined ? undefined : path.join(saveDir, 'token');
   const expiry =
-    typeof value.expires_at === 'string' ? `expires ${ageText(value.expires_at)}` : 'never expires';
+    typeof value.expires_at === 'string' ? `expires ${formatAge(value.expires_at)}` : 'never expires';
   const details =
     file === undefined
-      ? [`The token ${expiry}. Save it now, because it is shown only once:`, '', textOf(token), '']
+      ? [`The token ${expiry}. Save it now, because it is shown only once:`, '', formatValue(token), '']
       : [`The token is in ${file}, and ${expiry}.`];
-  if (await tellWritten(session, rest, details)) return;
+  if (await printWriteSummary(session, rest, details)) return;
   session.out.note(file === undefined ? 'the token is shown only once: save it now' : `token is in ${file}`);
-  await show(session, file === undefined ? value : rest, allFields);
+  await showResult(session, file === undefined ? value : rest, getAllFields);
 }
 
 /** Options for the one-time token that a host exchanges for an identity. */
-export const ENROL_OPTIONS = {
+export const ENROLL_OPTIONS = {
   ...SAVE_OPTION,
   'expires-in': {
     value: 'SPAN',
@@ -83,6 +83,6 @@ export const ENROL_OPTIONS = {
 } as const;
 
 /** @throws ColonnadeError `misconfigured` */
-export function enrolBody({ options }: { options: { 'expires-in': string | undefined } }) {
-  return { expires_in_s: secondsIfGiven('expires-in', options['expires-in']) };
+export function buildEnrollBody({ options }: { options: { 'expires-in': string | undefined } }) {
+  return { expires_in_s: parseOptionalSeconds('expires-in', options['expires-in']) };
 }

@@ -4,12 +4,12 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { checkCompliance, type StateReturn } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
-import { EXIT, refuseFile } from '../errors.ts';
+import { createFileErrorHandler, EXIT } from '../errors.ts';
 import { showTableIfAny } from '../terminal/answers.ts';
-import { mappingOf } from './documents.ts';
-import { generationLines } from './explain.ts';
+import { asMapping } from './documents.ts';
+import { formatGenerationLines } from './explain.ts';
 
-export const compliance = defineCommand({
+export const complianceCommand = defineCommand({
   path: 'minion compliance',
   summary: 'compare a Salt run with the directives that should have run',
   details:
@@ -32,7 +32,7 @@ export const compliance = defineCommand({
       .api()
       .call('GET /masters/:master/minions/:id/policies', { params: { master, id } });
     const items = checkCompliance(response.expected, states);
-    for (const line of generationLines(response)) out.note(line);
+    for (const line of formatGenerationLines(response)) out.note(line);
     if (states.length === 0)
       out.note(`the returns contain no states for ${id}${describeMissingStates(minionReturn)}`);
     if (items.length === 0) out.note('no accepted generation has a rule for this minion');
@@ -43,7 +43,9 @@ export const compliance = defineCommand({
 });
 
 async function readJson(file: string): Promise<Value> {
-  const bytes = await (file === '-' ? buffer(process.stdin) : readFile(file).catch(refuseFile(file)));
+  const bytes = await (file === '-'
+    ? buffer(process.stdin)
+    : readFile(file).catch(createFileErrorHandler(file)));
   try {
     // PowerShell redirects output as UTF-16.
     return JSON.parse(new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes));
@@ -57,8 +59,8 @@ async function readJson(file: string): Promise<Value> {
 
 /** `salt` keys its output by minion ID, `salt-call` uses `local`, and a runner wraps all minions in `data`. */
 function findMinionReturn(document: Value, minion: string): Value | undefined {
-  const root = mappingOf(document);
-  return mappingOf(root.data)[minion] ?? root[minion] ?? root.local;
+  const root = asMapping(document);
+  return asMapping(root.data)[minion] ?? root[minion] ?? root.local;
 }
 
 /** Salt returns a string if a minion does not respond, and a list of strings if its states fail to render. */
@@ -68,13 +70,13 @@ function describeMissingStates(minionReturn: Value | undefined): string {
 }
 
 function parseStateReturns(minionReturn: Value | undefined): StateReturn[] {
-  return Object.entries(mappingOf(minionReturn))
+  return Object.entries(asMapping(minionReturn))
     .filter(([key]) => key.includes('_|-'))
-    .sort(([, a], [, b]) => Number(mappingOf(a).__run_num__) - Number(mappingOf(b).__run_num__))
+    .sort(([, a], [, b]) => Number(asMapping(a).__run_num__) - Number(asMapping(b).__run_num__))
     .map(([key, state]) => {
       // If a state's requisite failed, its ID may appear only in the key.
       const [, id = '', name = ''] = key.split('_|-');
-      const { __sls__: sls, result, comment } = mappingOf(state);
+      const { __sls__: sls, result, comment } = asMapping(state);
       return {
         id,
         name,

@@ -1,22 +1,22 @@
 import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { readLibrary } from '@colonnade/policies';
+import { readTechniqueLibrary } from '@colonnade/policies';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { REASON_OPTION } from '../reason.ts';
 import { REVIEW_OPTIONS } from '../review.ts';
-import { allFields, show } from '../terminal/answers.ts';
-import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
+import { getAllFields, showResult } from '../terminal/answers.ts';
+import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { editWithHooks, installHooks } from './editor-hooks.ts';
-import { git, listFolder, readFolder, readWorkTree } from './repository.ts';
+import { listFolder, readFolder, readWorkTreeTechniques, runGit } from './repository.ts';
 import { REPOSITORY_OPTION } from './techniques.ts';
 
 const HOOKS_HELP =
   'Hooks are executables in the repository’s ncf/pre-hooks.d and ncf/post-hooks.d, with names like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run in name order, with the repository and the technique’s ID as arguments. COLONNADE_TECHNIQUE_PATH is the technique’s folder in the repository, and COLONNADE_TECHNIQUE_SOURCE is the folder with its new files. A failing pre-hook blocks the change. Hooks whose names end in .disabled or .example are skipped.';
 
-export const TECHNIQUE_EDITOR = [
+export const TECHNIQUE_EDITOR_COMMANDS = [
   defineCommand({
     path: 'technique init',
     summary: 'prepare a git repository for techniques, with hooks that commit and reload',
@@ -26,12 +26,12 @@ export const TECHNIQUE_EDITOR = [
     async run(session, { options: { repository = '.' } }) {
       mkdirSync(path.join(repository, 'techniques'), { recursive: true });
       try {
-        git(repository, ['rev-parse']);
+        runGit(repository, ['rev-parse']);
       } catch {
-        git(repository, ['init', '--quiet']);
+        runGit(repository, ['init', '--quiet']);
       }
       const hooks = installHooks(repository).map((file) => path.basename(file));
-      await show(session, { repository, new_hooks: hooks }, allFields);
+      await showResult(session, { repository, new_hooks: hooks }, getAllFields);
     },
   }),
   defineCommand({
@@ -53,7 +53,7 @@ export const TECHNIQUE_EDITOR = [
       const target = path.join(repository, folder);
       const action = existsSync(target) ? 'modify' : 'create';
       if (action === 'modify') {
-        const effect = listChange([folder, 'files'], listFolder(target), listFolder(source));
+        const effect = describeListChange([folder, 'files'], listFolder(target), listFolder(source));
         await confirmLoss(session.out, effect, options.yes);
       }
       editWithHooks(session, { action, repository, folder, source }, () => {
@@ -64,7 +64,7 @@ export const TECHNIQUE_EDITOR = [
           writeFileSync(path.join(target, name), content, { mode });
         }
       });
-      await show(session, { action, path: folder }, allFields);
+      await showResult(session, { action, path: folder }, getAllFields);
     },
   }),
   defineCommand({
@@ -76,7 +76,7 @@ export const TECHNIQUE_EDITOR = [
     examples: [['technique delete motd/1.0 --repository /srv/policies', 'one version']],
     async run(session, { args: { technique }, options }) {
       const repository = path.resolve(options.repository ?? '.');
-      const [folder, duplicate] = readLibrary(readWorkTree(repository))
+      const [folder, duplicate] = readTechniqueLibrary(readWorkTreeTechniques(repository))
         .filter((entry) => entry.id === technique || entry.path === `techniques/${technique}`)
         .map((entry) => entry.path);
       if (folder === undefined)
@@ -87,7 +87,7 @@ export const TECHNIQUE_EDITOR = [
       editWithHooks(session, { action: 'delete', repository, folder }, () =>
         rmSync(path.join(repository, folder), { recursive: true }),
       );
-      await show(session, { action: 'delete', path: folder }, allFields);
+      await showResult(session, { action: 'delete', path: folder }, getAllFields);
     },
   }),
 ];
@@ -97,8 +97,8 @@ export const TECHNIQUE_EDITOR = [
  * @throws ColonnadeError `unprocessable`, listing the problems
  */
 function readValidatedFiles(repository: string, folder: string, source: string) {
-  const currentFiles = readWorkTree(repository);
-  const nested = readLibrary(currentFiles).find(
+  const currentFiles = readWorkTreeTechniques(repository);
+  const nested = readTechniqueLibrary(currentFiles).find(
     (entry) => entry.path.startsWith(`${folder}/`) || folder.startsWith(`${entry.path}/`),
   );
   if (nested !== undefined)
@@ -108,7 +108,7 @@ function readValidatedFiles(repository: string, folder: string, source: string) 
     ...[...currentFiles].filter(([file]) => !file.startsWith(`${folder}/`)),
     ...sourceFiles.map(([name, content]) => [`${folder}/${name}`, content] as const),
   ]);
-  const problems = readLibrary(after).find((entry) => entry.path === folder)?.faults ?? [
+  const problems = readTechniqueLibrary(after).find((entry) => entry.path === folder)?.faults ?? [
     `${source} has no technique.yaml`,
   ];
   if (problems.length > 0)

@@ -1,13 +1,13 @@
-import type { Answer } from '@colonnade/api-client';
-import { textOf } from '../terminal/answers.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { formatValue } from '../terminal/answers.ts';
 
-type Explanation = Answer<'GET /explain'>;
+type Explanation = OperationResponse<'GET /explain'>;
 type Policy = NonNullable<Explanation['policies']>['order'][number];
 
 const PRIORITY_LABELS: Readonly<Record<string, string>> = { 0: ' (highest)', 10: ' (lowest)' };
 
 /** Formats the policy section of an explanation, which is empty for a minion without rules. */
-export function policyLines({ policies }: Explanation): string[] {
+export function formatPolicyLines({ policies }: Explanation): string[] {
   if (policies === undefined) return [];
   return [
     '',
@@ -21,7 +21,8 @@ function formatPolicy(
   { technique, instances, error, directives, discarded }: Policy,
   index: number,
 ): string[] {
-  const heading = error === undefined ? `${textOf(technique)} (${textOf(instances)})` : `fails: ${error}`;
+  const heading =
+    error === undefined ? `${formatValue(technique)} (${formatValue(instances)})` : `fails: ${error}`;
   return [
     `${index + 1}. ${heading}`,
     ...directives.map((directive) => `   ${formatDirective(directive)}`),
@@ -38,14 +39,16 @@ function formatDirective({
 }: Policy['directives'][number]): string {
   const rank =
     priority === undefined ? '' : `, priority ${priority}${PRIORITY_LABELS[String(priority)] ?? ''}`;
-  return `${rule}/${textOf(directive)} "${textOf(rule_name)}" > "${textOf(directive_name)}"${rank}`;
+  return `${rule}/${formatValue(directive)} "${formatValue(rule_name)}" > "${formatValue(directive_name)}"${rank}`;
 }
 
 /** Describes the minion's current generation and any pending changes, if the response includes them. */
-export function generationLines({ generation }: Pick<Explanation, 'generation'>): string[] {
+export function formatGenerationLines({ generation }: Pick<Explanation, 'generation'>): string[] {
   if (generation === undefined) return [];
   if ('error' in generation) return [`its generation is unknown: ${generation.error}`];
   const { id, waiting, reason } = generation;
-  const pendingText = waiting.length === 0 ? 'nothing pending' : `not accepted yet: ${textOf(waiting)}`;
-  return [`on generation ${textOf(id)}; ${pendingText}${reason === undefined ? '' : ` (${textOf(reason)})`}`];
+  const pendingText = waiting.length === 0 ? 'nothing pending' : `not accepted yet: ${formatValue(waiting)}`;
+  return [
+    `on generation ${formatValue(id)}; ${pendingText}${reason === undefined ? '' : ` (${formatValue(reason)})`}`,
+  ];
 }

@@ -11,8 +11,8 @@ const MAX_MIB = 1024;
  * Reads the files under techniques/ from the last commit.
  * @throws ColonnadeError `misconfigured`
  */
-export function readCommit(repository: string): RepositoryFiles {
-  if (git(repository, ['rev-list', '--all', '-n1']).length === 0)
+export function readCommittedTechniques(repository: string): RepositoryFiles {
+  if (runGit(repository, ['rev-list', '--all', '-n1']).length === 0)
     throw usageError(`${repository} has no commit yet: commit your techniques first`);
   const files = new Map<string, Buffer | 'link'>();
   const blobs: { file: string; id: string }[] = [];
@@ -22,7 +22,7 @@ export function readCommit(repository: string): RepositoryFiles {
     else files.set(file, 'link');
   }
   const ids = blobs.map(({ id }) => `${id}\n`).join('');
-  const batch = git(repository, ['cat-file', '--batch=%(objectsize)'], ids);
+  const batch = runGit(repository, ['cat-file', '--batch=%(objectsize)'], ids);
   let offset = 0;
   for (const { file } of blobs) {
     const start = batch.indexOf('\n', offset) + 1;
@@ -37,7 +37,7 @@ export function readCommit(repository: string): RepositoryFiles {
  * Reads the files under techniques/ from disk, skipping those that git ignores.
  * @throws ColonnadeError `misconfigured`
  */
-export function readWorkTree(repository: string): RepositoryFiles {
+export function readWorkTreeTechniques(repository: string): RepositoryFiles {
   return readFiles(
     repository,
     listGitEntries(repository, ['ls-files', '-zco', '--exclude-standard', '--', 'techniques']),
@@ -67,7 +67,7 @@ export function listFolder(folder: string): string[] {
 
 /** Lists the files under techniques/ that differ from the last commit. A bare repository has none. */
 export function listUncommitted(repository: string): string[] {
-  if (git(repository, ['rev-parse', '--is-inside-work-tree']).toString().trim() !== 'true') return [];
+  if (runGit(repository, ['rev-parse', '--is-inside-work-tree']).toString().trim() !== 'true') return [];
   return listGitEntries(repository, ['status', '-z', '-uall', '--no-renames', '--', 'techniques']).map(
     (line) => line.slice(3),
   );
@@ -84,11 +84,11 @@ function readFiles(folder: string, names: readonly string[]): RepositoryFiles {
 }
 
 function listGitEntries(repository: string, args: readonly string[]): string[] {
-  return git(repository, args).toString().split('\0').slice(0, -1);
+  return runGit(repository, args).toString().split('\0').slice(0, -1);
 }
 
 /** Runs git in a repository, and returns its output. @throws ColonnadeError `misconfigured` with git's own message */
-export function git(repository: string, args: readonly string[], input = ''): Buffer {
+export function runGit(repository: string, args: readonly string[], input = ''): Buffer {
   const result = spawnSync('git', ['-C', repository, ...args], { input, maxBuffer: MAX_MIB * 2 ** 20 });
   const code = (result.error as NodeJS.ErrnoException | undefined)?.code;
   if (code === 'ENOENT') throw usageError('this command needs git: install it');

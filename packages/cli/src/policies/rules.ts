@@ -5,15 +5,15 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { requireTarget, resolvePid, TARGET_OPTIONS, type TargetOptions } from '../resources/target.ts';
 import type { Session } from '../session.ts';
-import { PILLAR_COLUMNS, type Pillar, pillarFields, show, showTable } from '../terminal/answers.ts';
+import { getPillarFields, PILLAR_COLUMNS, type Pillar, showResult, showTable } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
-import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
-import { given } from '../terminal/option-values.ts';
-import { tellWritten } from '../terminal/written.ts';
-import { mappingOf } from './documents.ts';
-import { readLoaded } from './techniques.ts';
+import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
+import { omitUndefined } from '../terminal/option-values.ts';
+import { printWriteSummary } from '../terminal/written.ts';
+import { asMapping } from './documents.ts';
+import { fetchLoadedTechniques } from './techniques.ts';
 
-export const RULES = [
+export const RULE_COMMANDS = [
   defineCommand({
     path: 'directive create',
     group: 'configure a technique with parameters',
@@ -38,7 +38,7 @@ export const RULES = [
       const target = requireTarget(options);
       if (options.priority !== undefined && !/^(?:\d|10)$/u.test(options.priority))
         throw usageError('--priority must be a number from 0 (highest) to 10 (lowest)');
-      const value = given({
+      const value = omitUndefined({
         name: options.name ?? (await fetchDefaultName(session.api(), technique)),
         technique,
         priority: options.priority === undefined ? undefined : BigInt(options.priority),
@@ -48,7 +48,7 @@ export const RULES = [
       const pillar = await session
         .api()
         .call('POST /pillars', { body: { ...target, name: `directive/${id}`, value } });
-      await show(session, pillar, pillarFields);
+      await showResult(session, pillar, getPillarFields);
     },
   }),
   defineCommand({
@@ -72,13 +72,13 @@ export const RULES = [
     calls: ['POST /pillars', 'PUT /pillars/:pid'],
     async run(session, { args: { id }, options }) {
       const { name, directive, collection: collections } = options;
-      const fields = given({ name, directives: directive.length > 0 ? [...directive] : undefined });
+      const fields = omitUndefined({ name, directives: directive.length > 0 ? [...directive] : undefined });
       const items: Pillar[] = [];
       for (const collection of collections.length > 0 ? collections : [undefined]) {
         items.push(await putRule(session, `rule/${id}`, { ...options, collection }, fields));
       }
       await warnAboutUnknownDirectives(session, directive);
-      if (await tellWritten(session, { items })) return;
+      if (await printWriteSummary(session, { items })) return;
       await (session.json ? session.out.json({ items }) : showTable(session, items, PILLAR_COLUMNS));
     },
   }),
@@ -86,7 +86,7 @@ export const RULES = [
 
 async function fetchDefaultName(api: Api, technique: string): Promise<Value | undefined> {
   const [id] = technique.split('/');
-  const versions = (await readLoaded(api)).filter((entry) => entry.id.startsWith(`${id}/`));
+  const versions = (await fetchLoadedTechniques(api)).filter((entry) => entry.id.startsWith(`${id}/`));
   const definition = versions.find((entry) => entry.id === technique)?.value;
   if (definition !== undefined) return definition.default_name ?? definition.name ?? id;
   const advice =
@@ -113,13 +113,13 @@ async function putRule(
     return await api.call('POST /pillars', { body: { ...target, name, value: fields } });
   }
   const current = await api.call('GET /pillars/:pid', { params: { pid } });
-  const before = mappingOf(current.value);
+  const before = asMapping(current.value);
   const value = { ...before, ...fields };
   const getDirectiveIds = ({ directives }: ValueObject) =>
     Array.isArray(directives) ? directives.map(String) : [];
   await confirmLoss(
     session.out,
-    listChange([name, 'directives'], getDirectiveIds(before), getDirectiveIds(value)),
+    describeListChange([name, 'directives'], getDirectiveIds(before), getDirectiveIds(value)),
     options.yes,
   );
   return await api.call('PUT /pillars/:pid', {

@@ -1,15 +1,20 @@
-import type { Answer, Api } from '@colonnade/api-client';
+import type { Api, OperationResponse } from '@colonnade/api-client';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
-import { type LibraryEntry, type RepositoryFiles, readDefinition, readLibrary } from '@colonnade/policies';
-import { orderedText, type ValueObject, valuesIdentical } from '@colonnade/value';
+import {
+  type LibraryEntry,
+  parsePolicyDefinition,
+  type RepositoryFiles,
+  readTechniqueLibrary,
+} from '@colonnade/policies';
+import { stringifyOrdered, type ValueObject, valuesIdentical } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { type Columns, showTable, textOf } from '../terminal/answers.ts';
-import { given } from '../terminal/option-values.ts';
+import { type Columns, formatValue, showTable } from '../terminal/answers.ts';
+import { omitUndefined } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { mappingOf } from './documents.ts';
-import { listUncommitted, readCommit, readWorkTree } from './repository.ts';
+import { asMapping } from './documents.ts';
+import { listUncommitted, readCommittedTechniques, readWorkTreeTechniques } from './repository.ts';
 
 export const REPOSITORY_OPTION = {
   repository: {
@@ -21,13 +26,13 @@ export const REPOSITORY_OPTION = {
 const PREFIX = 'technique/';
 type Row = LibraryEntry & { change?: string };
 
-export const TECHNIQUES = [
+export const TECHNIQUE_COMMANDS = [
   defineCommand({
     path: 'technique list',
     group: 'load Salt states from git, as techniques',
     summary: 'list the loaded techniques, with their kind and any errors',
     examples: [['technique list', 'all of them']],
-    run: async (session) => showRows(session, await readLoaded(session.api())),
+    run: async (session) => showRows(session, await fetchLoadedTechniques(session.api())),
   }),
   defineCommand({
     path: 'technique check',
@@ -37,7 +42,7 @@ export const TECHNIQUES = [
     options: REPOSITORY_OPTION,
     examples: [['technique check --repository /srv/policies', 'before a commit']],
     async run(session, { options: { repository = '.' } }) {
-      const entries = requireLibrary(repository, readWorkTree(repository));
+      const entries = requireLibrary(repository, readWorkTreeTechniques(repository));
       await showRows(session, entries);
       return entries.every(isValid) ? EXIT.ok : EXIT.refused;
     },
@@ -52,11 +57,11 @@ export const TECHNIQUES = [
     calls: ['POST /import'],
     async run(session, { options: { repository = '.', 'dry-run': dryRun, yes } }) {
       const api = session.api();
-      const files = readCommit(repository);
+      const files = readCommittedTechniques(repository);
       for (const file of listUncommitted(repository))
         session.out.note(`skipped because it is not committed: ${file}`);
-      const loaded = await readLoaded(api);
-      const entries = loaded.length > 0 ? readLibrary(files) : requireLibrary(repository, files);
+      const loaded = await fetchLoadedTechniques(api);
+      const entries = loaded.length > 0 ? readTechniqueLibrary(files) : requireLibrary(repository, files);
       await addApiErrors(api, entries.filter(isValid));
       const rows = entries.map((entry) => ({ ...entry, change: describeChange(entry, loaded) }));
       const removedEntries = loaded.filter(({ id }) => !entries.some((entry) => entry.id === id));
@@ -80,7 +85,7 @@ function isValid({ faults }: LibraryEntry): boolean {
 }
 
 function requireLibrary(repository: string, files: RepositoryFiles): LibraryEntry[] {
-  const entries = readLibrary(files);
+  const entries = readTechniqueLibrary(files);
   if (entries.length > 0) return entries;
   throw usageError(`${repository} has no techniques/CATEGORY/ID/VERSION/technique.yaml: check --repository`);
 }
@@ -89,7 +94,7 @@ function requireLibrary(repository: string, files: RepositoryFiles): LibraryEntr
  * Reads the techniques stored as root pillars that the caller can see, sorted by ID.
  * @throws ColonnadeError from the API
  */
-export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
+export async function fetchLoadedTechniques(api: Api): Promise<LibraryEntry[]> {
   const entries: LibraryEntry[] = [];
   let cursor: string | undefined;
   do {
@@ -98,10 +103,10 @@ export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
     });
     cursor = page.next_cursor ?? undefined;
     for (const pillar of page.items) {
-      const [name, value] = [pillar.name, mappingOf(pillar.value)];
-      const definition = readDefinition(name, value);
+      const [name, value] = [pillar.name, asMapping(pillar.value)];
+      const definition = parsePolicyDefinition(name, value);
       const faults = typeof definition === 'string' ? [`${name}: ${definition}`] : [];
-      entries.push({ id: name.slice(PREFIX.length), path: textOf(value.path), value, faults });
+      entries.push({ id: name.slice(PREFIX.length), path: formatValue(value.path), value, faults });
     }
   } while (cursor !== undefined);
   return entries.sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -121,14 +126,14 @@ async function importTechniques(
   api: Api,
   entries: readonly LibraryEntry[],
   dry_run?: 'true',
-): Promise<Answer<'POST /import'>> {
+): Promise<OperationResponse<'POST /import'>> {
   const records = entries.map(({ id, value }) => ({
     kind: 'pillar',
     tgt_type: 'root',
     name: PREFIX + id,
     value,
   }));
-  const body = new Blob(records.map((record) => `${orderedText(record)}\n`)).stream();
+  const body = new Blob(records.map((record) => `${stringifyOrdered(record)}\n`)).stream();
   const headers = { 'content-type': BULK_MEDIA_TYPES.json };
   return await api.upload('POST /import', { query: { format: 'json', dry_run }, body, headers });
 }
@@ -140,7 +145,7 @@ function describeChange(entry: LibraryEntry, loaded: readonly LibraryEntry[]): s
   if (loadedEntry === undefined) return 'new';
   const findDifferingKeys = (a: ValueObject, b: ValueObject) =>
     Object.keys({ ...a, ...b }).filter((key) => !valuesIdentical(a[key] ?? null, b[key] ?? null));
-  const files = findDifferingKeys(mappingOf(loadedEntry.value.files), mappingOf(entry.value.files));
+  const files = findDifferingKeys(asMapping(loadedEntry.value.files), asMapping(entry.value.files));
   return (
     findDifferingKeys(loadedEntry.value, entry.value)
       .flatMap((key) => (key === 'files' ? files : key))
@@ -155,7 +160,7 @@ async function showRows(
 ): Promise<void> {
   const { out, json } = session;
   const items = rows.map(({ value: { name, instances, default_name, enabled = true }, ...row }) =>
-    given({ ...row, name, instances, default_name, enabled }),
+    omitUndefined({ ...row, name, instances, default_name, enabled }),
   );
   if (json) return await out.json({ items });
   const STATE = ({ faults, enabled }: ValueObject) =>

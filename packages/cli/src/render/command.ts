@@ -1,4 +1,4 @@
-import { parseCompatibility, warnOfCompatibility } from '@colonnade/contracts';
+import { parseCompatibility, warnIfInvalidCompatibility } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 
@@ -42,7 +42,7 @@ export const renderCommand = defineCommand({
   async run(session, { args: { folder }, options }) {
     const { gpg, grains, secrets, collection } = options;
     const { COMPATIBILITY } = session.env;
-    warnOfCompatibility(COMPATIBILITY, (message) => session.out.note(`warning: ${message}`));
+    warnIfInvalidCompatibility(COMPATIBILITY, (message) => session.out.note(`warning: ${message}`));
     const listsCollections = parseCompatibility(COMPATIBILITY) !== '0.4';
     if (folder === undefined) {
       if (gpg === undefined)

@@ -1,19 +1,19 @@
-import { closest } from '@colonnade/contracts/closest';
+import { findClosestName } from '@colonnade/contracts/closest';
 
 /** A minion whose pillar doesn't merge. */
-export type Failure = { id: string; why: string };
+export type MergeFailure = { id: string; why: string };
 
-export const MOST_SHOWN = 100;
+export const MAX_PROBLEMS_SHOWN = 100;
 const MAX_NAMES_LISTED = 5;
 
 /** Returns one line for each cause. */
-export function describeFailures(failures: readonly Failure[]): string[] {
+export function describeFailures(failures: readonly MergeFailure[]): string[] {
   return [...Map.groupBy(failures, ({ why }) => why)]
-    .slice(0, MOST_SHOWN)
-    .map(([reason, group]) => `${nameSome(group.map(({ id }) => id))}: ${reason}`);
+    .slice(0, MAX_PROBLEMS_SHOWN)
+    .map(([reason, group]) => `${formatNameList(group.map(({ id }) => id))}: ${reason}`);
 }
 
-export function nameSome(names: readonly string[]): string {
+export function formatNameList(names: readonly string[]): string {
   const listedNames = names.slice(0, MAX_NAMES_LISTED).join(', ');
   return names.length > MAX_NAMES_LISTED
     ? `${listedNames} and ${names.length - MAX_NAMES_LISTED} more`
@@ -21,7 +21,7 @@ export function nameSome(names: readonly string[]): string {
 }
 
 /** Ends a sentence about an unknown name, with a suggestion if a known name is close. */
-export function suggest(name: string, knownNames: readonly string[]): string {
-  const suggestion = closest(name, knownNames);
+export function formatSuggestion(name: string, knownNames: readonly string[]): string {
+  const suggestion = findClosestName(name, knownNames);
   return suggestion === undefined ? '.' : `; did you mean ${suggestion}?`;
 }

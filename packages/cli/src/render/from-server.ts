@@ -1,19 +1,19 @@
 import type { Api } from '@colonnade/api-client';
-import { ColonnadeError, permissionsOf, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity, getRolePermissions } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { holdsSecrets } from '@colonnade/merge';
+import { needsDecryption } from '@colonnade/merge';
 import { fromPlain, type Value } from '@colonnade/value';
-import { EXIT, NotFoundWithHint, refusal, usageError } from '../errors.ts';
-import { listMasters } from '../find-master.ts';
+import { EXIT, NotFoundWithHint, refusalError, usageError } from '../errors.ts';
+import { listMastersWithMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
 import { createProgress } from '../terminal/output.ts';
-import { describeFailures, type Failure, suggest } from './failures.ts';
-import { openGpg } from './gpg.ts';
+import { describeFailures, formatSuggestion, type MergeFailure } from './failures.ts';
+import { createGpgEncryptor } from './gpg.ts';
 import { mergeMinion } from './merge-minion.ts';
 import { revealPillar } from './reveal.ts';
 import { readServerEstate } from './server-estate.ts';
 import type { RenderedMinion } from './sls.ts';
-import { writeTree } from './tree.ts';
+import { writePillarTree } from './tree.ts';
 
 type Options = {
   out: string;
@@ -36,11 +36,11 @@ const MERGE_ERROR_PILLAR = { _errors: ["colonnade render could not merge this mi
 export async function renderFromServer(session: Session, options: Options): Promise<number> {
   const { out, signal } = session;
   const api = session.api();
-  const encrypt = await openGpg(options.gpg, session.env);
+  const encrypt = await createGpgEncryptor(options.gpg, session.env);
   await requireEstateWideReveal(api);
   const master = await chooseMaster(api, options);
   const plaintexts = new Map<PillarRecord, Value>();
-  const failures: Failure[] = [];
+  const failures: MergeFailure[] = [];
   let revealedCount = 0;
 
   async function* renderMinions(): AsyncGenerator<RenderedMinion> {
@@ -58,12 +58,12 @@ export async function renderFromServer(session: Session, options: Options): Prom
     const estate = await readServerEstate(api, master.id);
     const minions = chooseMinions(estate.minions, master.id, options.minion);
     for (const [index, minion] of minions.entries()) {
-      progress.say(`Rendered ${index} of ${quantity(minions.length, 'minion')}`);
+      progress.say(`Rendered ${index} of ${formatQuantity(minions.length, 'minion')}`);
       const { id } = minion;
       try {
         const getScopePillars = (scope: string) => estate.scopes.get(scope) ?? [];
         const { keys, build } = mergeMinion(minion, options.env, estate.tree, getScopePillars);
-        for (const record of keys.flatMap(({ layers }) => layers).filter(holdsSecrets))
+        for (const record of keys.flatMap(({ layers }) => layers).filter(needsDecryption))
           if (!plaintexts.has(record)) plaintexts.set(record, await revealPillar(api, record, revealOptions));
         const { collections, ...built } = build(plaintexts, estate.grains.get(id));
         // Top files may still target collections after Colonnade is gone.
@@ -76,7 +76,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
     }
   }
 
-  const count = await writeTree(options.out, renderMinions(), {
+  const count = await writePillarTree(options.out, renderMinions(), {
     signal,
     note: out.note,
     secrets: { master: master.id, encrypt },
@@ -96,7 +96,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
     );
   else {
     await out.line(
-      `Wrote the pillars of ${quantity(count, 'minion')} of ${master.id} to ${options.out}, with ${quantity(revealedCount, 'secret')}, encrypted for ${options.gpg}.`,
+      `Wrote the pillars of ${formatQuantity(count, 'minion')} of ${master.id} to ${options.out}, with ${formatQuantity(revealedCount, 'secret')}, encrypted for ${options.gpg}.`,
     );
     await out.line(
       "The tree is flat: each file holds one minion's whole pillar, without layers or references.",
@@ -105,7 +105,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
   if (failures.length === 0) return EXIT.ok;
   for (const line of describeFailures(failures)) out.note(line);
   out.note(
-    `The merge failed for ${failures.length} of ${quantity(count, 'minion')}. Their files hold only an error, so Salt will refuse to run their states. Fix the causes and run the command again, or write those files by hand.`,
+    `The merge failed for ${failures.length} of ${formatQuantity(count, 'minion')}. Their files hold only an error, so Salt will refuse to run their states. Fix the causes and run the command again, or write those files by hand.`,
   );
   return EXIT.differs;
 }
@@ -113,7 +113,7 @@ export async function renderFromServer(session: Session, options: Options): Prom
 /** The API hides what a scoped role may not read, so the tree would silently lack pillars. */
 async function requireEstateWideReveal(api: Api): Promise<void> {
   const { roles } = await api.call('GET /whoami');
-  if (!permissionsOf(roles).has('secret:reveal'))
+  if (!getRolePermissions(roles).has('secret:reveal'))
     throw new ColonnadeError(
       'forbidden',
       'rendering from the server needs secret:reveal for the whole estate. Ask for a token with the secret-reader role and no scope; "colonnade whoami" shows yours.',
@@ -127,13 +127,13 @@ async function chooseMaster(api: Api, { master: id, minion, env }: Options) {
       : [await api.call('GET /masters/:id', { params: { id } })];
   for (const minionId of minion) {
     if (masters.length < 2) break;
-    const owners = await listMasters(api, minionId);
+    const owners = await listMastersWithMinion(api, minionId);
     // If none of them has this minion, `chooseMinions` reports that once the master is known.
     if (masters.some(({ id }) => owners.includes(id)))
       masters = masters.filter(({ id }) => owners.includes(id));
   }
   const [master] = masters;
-  if (master === undefined) throw refusal('the estate has no master, so there is nothing to render');
+  if (master === undefined) throw refusalError('the estate has no master, so there is nothing to render');
   if (masters.length > 1)
     throw usageError(`choose a master with --master: ${masters.map(({ id }) => id).join(', ')}`);
   const unknownEnv = env.find((name) => name !== 'base' && !master.envs.includes(name));
@@ -149,13 +149,13 @@ function chooseMinions<Minion extends { id: string }>(
   master: string,
   ids: readonly string[],
 ): Minion[] {
-  if (minions.length === 0) throw refusal(`${master} has no minions, so there is nothing to render`);
+  if (minions.length === 0) throw refusalError(`${master} has no minions, so there is nothing to render`);
   if (ids.length === 0) return minions;
   const byId = new Map(minions.map((minion) => [minion.id, minion]));
   return [...new Set(ids)].map((id) => {
     const minion = byId.get(id);
     if (minion === undefined)
-      throw new NotFoundWithHint(`${master} has no minion ${id}${suggest(id, [...byId.keys()])}`);
+      throw new NotFoundWithHint(`${master} has no minion ${id}${formatSuggestion(id, [...byId.keys()])}`);
     return minion;
   });
 }

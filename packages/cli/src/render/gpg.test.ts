@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { openGpg } from './gpg.ts';
+import { createGpgEncryptor } from './gpg.ts';
 
 const skip = skipWithoutPrograms('gpg', 'gpg-agent');
 
@@ -27,8 +27,8 @@ test('an unusable recipient is reported with its cause, and a full fingerprint n
     ['old', /has expired/u],
     ['signer', /cannot encrypt/u],
   ] as const)
-    await t.test(recipient, () => assert.rejects(openGpg(recipient, env), message));
-  await assert.rejects(openGpg(fingerprint, { PATH: dir.path }), /not on the PATH/u);
-  const encrypt = await openGpg(fingerprint.replaceAll(/.{4}/gu, '$& '), env);
+    await t.test(recipient, () => assert.rejects(createGpgEncryptor(recipient, env), message));
+  await assert.rejects(createGpgEncryptor(fingerprint, { PATH: dir.path }), /not on the PATH/u);
+  const encrypt = await createGpgEncryptor(fingerprint.replaceAll(/.{4}/gu, '$& '), env);
   assert.equal(gpg(['--decrypt'], await encrypt('pässword\n')), 'pässword\n');
 });

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { refusal } from '../errors.ts';
+import { refusalError } from '../errors.ts';
 
 const FINGERPRINT = /^(?:0x)?(?:[0-9a-f]{40}|[0-9a-f]{64})$/iu;
 
@@ -8,7 +8,7 @@ const FINGERPRINT = /^(?:0x)?(?:[0-9a-f]{40}|[0-9a-f]{64})$/iu;
  * It encrypts once as a test, so that an unusable key is reported before any secret is revealed.
  * @throws ColonnadeError `misconfigured`
  */
-export async function openGpg(
+export async function createGpgEncryptor(
   recipient: string,
   env: NodeJS.ProcessEnv,
 ): Promise<(text: string) => Promise<string>> {
@@ -28,8 +28,8 @@ export async function openGpg(
       const child = execFile('gpg', args, options, (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
         else if (error.code === 'ENOENT')
-          reject(refusal('--gpg needs gpg, which is not on the PATH. Install GnuPG.'));
-        else reject(refusal(describeFailure(recipient, stderr)));
+          reject(refusalError('--gpg needs gpg, which is not on the PATH. Install GnuPG.'));
+        else reject(refusalError(describeFailure(recipient, stderr)));
       });
       // If gpg exits without reading its input, its own message is the better one.
       child.stdin?.on('error', () => {}).end(text);

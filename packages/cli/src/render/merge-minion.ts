@@ -1,13 +1,13 @@
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
+  buildMinionFacts,
   buildPillar,
   type CollectionTree,
-  factsOf,
-  layeredKeys,
   mergeScopes,
-  neededKeys,
   resolveScopes,
+  selectNeededKeys,
+  toLayeredKeys,
   withAncestors,
   withPolicies,
 } from '@colonnade/merge';
@@ -25,9 +25,14 @@ export function mergeMinion(
 ) {
   const { scopes } = resolveScopes([AUTO_ENV, ...envs].join(), minion, tree);
   const merged = mergeScopes(scopes, getScopePillars);
-  const keys = neededKeys(layeredKeys(merged));
+  const keys = selectNeededKeys(toLayeredKeys(merged));
   const build = (plaintexts: ReadonlyMap<PillarRecord, Value>, grains: ValueObject | undefined) => {
-    const { pillar, marked } = buildPillar(keys, factsOf(minion.master, minion.id), plaintexts, grains);
+    const { pillar, marked } = buildPillar(
+      keys,
+      buildMinionFacts(minion.master, minion.id),
+      plaintexts,
+      grains,
+    );
     return {
       pillar: withPolicies(pillar, merged, true),
       marked,

@@ -2,8 +2,8 @@ import { setTimeout } from 'node:timers/promises';
 import type { Api } from '@colonnade/api-client';
 import { ColonnadeError, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { objectOf, type Value } from '@colonnade/value';
-import { generatedValueOf, mapMarkers, sealedIn, writePath } from '@colonnade/value/outline';
+import { toOrderedObject, type Value } from '@colonnade/value';
+import { formatFieldPath, getGeneratedValue, listSealedFields, mapMarkers } from '@colonnade/value/outline';
 
 const RETRY_MS = 1000;
 /** The rate limit counts requests per minute, so a refusal that lasts two minutes has another cause. */
@@ -51,11 +51,11 @@ export async function revealPillar(
   if (outline === undefined) return reveal();
   const delivered = mapMarkers(
     outline.value,
-    ({ tag, marker }) => (tag === '!generate' && generatedValueOf(marker)) || marker,
+    ({ tag, marker }) => (tag === '!generate' && getGeneratedValue(marker)) || marker,
   );
   // Ask for each field by itself, because a response with several may be either a plain value or an outline.
   const fields = new Map<string, Value>();
-  for (const { id, path } of sealedIn(delivered))
-    if (!fields.has(id)) fields.set(id, await reveal(writePath(path) || undefined));
-  return objectOf(fields);
+  for (const { id, path } of listSealedFields(delivered))
+    if (!fields.has(id)) fields.set(id, await reveal(formatFieldPath(path) || undefined));
+  return toOrderedObject(fields);
 }

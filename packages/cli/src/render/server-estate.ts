@@ -1,7 +1,7 @@
-import type { Api, Item } from '@colonnade/api-client';
+import type { Api, ResponseItem } from '@colonnade/api-client';
 import { joinOutline, LIMITS } from '@colonnade/contracts';
 import { joinMemberships, type PillarRecord } from '@colonnade/estate-store';
-import { createCollectionTree, grainPathsIn, grainsOf } from '@colonnade/merge';
+import { createCollectionTree, getInventoryGrains, listPillarGrainPaths } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import { isGeneratedName } from '@colonnade/value/outline';
 
@@ -10,7 +10,7 @@ export async function readServerEstate(api: Api, master: string) {
   const collections = await api.readAll('GET /collections', {});
   const minions = await api.readAll('GET /minions', { master });
   const pillars = await readPillars(api);
-  const usesGrains = pillars.some((pillar) => grainPathsIn(pillar).length > 0);
+  const usesGrains = pillars.some((pillar) => listPillarGrainPaths(pillar).length > 0);
   const inventories = usesGrains ? await api.readAll('GET /inventories', { master }) : [];
   return {
     tree: createCollectionTree(
@@ -29,7 +29,7 @@ export async function readServerEstate(api: Api, master: string) {
     })),
     scopes: Map.groupBy(pillars, ({ pillarenv }) => pillarenv),
     grains: new Map(
-      inventories.map(({ minion_id, facts }) => [minion_id, grainsOf({ facts: facts as Value })]),
+      inventories.map(({ minion_id, facts }) => [minion_id, getInventoryGrains({ facts: facts as Value })]),
     ),
   };
 }
@@ -45,7 +45,7 @@ async function readPillars(api: Api): Promise<PillarRecord[]> {
   return pillars;
 }
 
-function toPillarRecord(view: Item<'POST /pillars/search'>): PillarRecord {
+function toPillarRecord(view: ResponseItem<'POST /pillars/search'>): PillarRecord {
   const { pid, name, pillarenv, outline, hidden = false } = view;
   const generated = view.tgt_type === 'minion' && isGeneratedName(name);
   return {

@@ -2,15 +2,15 @@ import { createHash } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
 import {
   compareCodePoints,
-  keptJsonOf,
-  objectOf,
+  getRawJson,
   outlineToYaml,
   parseValue,
+  toOrderedObject,
   type Value,
   valuesIdentical,
   valueToYaml,
 } from '@colonnade/value';
-import { outlineOf, writeKey } from '@colonnade/value/outline';
+import { encodeOutlineKey, valueToOutline } from '@colonnade/value/outline';
 
 /** A minion's merged pillar. The values named in `marked` are outlines, with numeric keys, bytes or large integers. */
 export type RenderedMinion = {
@@ -29,7 +29,7 @@ const STATUS_KEY = 'colonnade';
 
 /**
  * Salt evaluates every target for every minion, so a target per minion would take quadratic time. This top file repeats
- * `slsNameOf` instead. It reads `opts`, because a minion can forge its `id` grain. The target has two stars so
+ * `toSlsName` instead. It reads `opts`, because a minion can forge its `id` grain. The target has two stars so
  * that it doesn't replace the usual target of a top file that includes this one.
  */
 export const TOP_FILE = `#!jinja|yaml
@@ -48,7 +48,7 @@ export const TOP_FILE = `#!jinja|yaml
  * Returns a name that is safe in a path, an SLS name and a glob, and unique even where case is ignored. A name with a
  * hash is longer than any name without one, so no ID can claim another minion's file.
  */
-export function slsNameOf(id: string): string {
+export function toSlsName(id: string): string {
   const name = id
     .replace(/[^A-Za-z0-9-]/gu, '_')
     .toLowerCase()
@@ -64,12 +64,12 @@ export function slsNameOf(id: string): string {
 export function createSlsWriter(): (minion: RenderedMinion) => string {
   const lastByName = new Map<string, { outline: Value; text: string }>();
   const write = (name: string, value: Value, isMarked: boolean): string => {
-    const json = typeof value === 'object' && value !== null ? keptJsonOf(value) : undefined;
+    const json = typeof value === 'object' && value !== null ? getRawJson(value) : undefined;
     const parsed = json === undefined ? value : parseValue(json, ANY_DEPTH);
-    const outline = isMarked ? parsed : outlineOf(parsed);
+    const outline = isMarked ? parsed : valueToOutline(parsed);
     const cached = lastByName.get(name);
     if (cached !== undefined && valuesIdentical(cached.outline, outline)) return cached.text;
-    const text = outlineToYaml(objectOf([[writeKey(name), outline]]), ANY_DEPTH);
+    const text = outlineToYaml(toOrderedObject([[encodeOutlineKey(name), outline]]), ANY_DEPTH);
     lastByName.set(name, { outline, text });
     return text;
   };

@@ -10,10 +10,10 @@ import {
 } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { quantity } from '@colonnade/contracts';
-import { refusal, refuseFile } from '../errors.ts';
-import { nameSome } from './failures.ts';
-import { createSlsWriter, type RenderedMinion, slsNameOf, TOP_FILE } from './sls.ts';
+import { formatQuantity } from '@colonnade/contracts';
+import { createFileErrorHandler, refusalError } from '../errors.ts';
+import { formatNameList } from './failures.ts';
+import { createSlsWriter, type RenderedMinion, TOP_FILE, toSlsName } from './sls.ts';
 
 type Options = {
   signal: AbortSignal;
@@ -36,7 +36,7 @@ const DRAFT_PREFIX = '.colonnade-render-';
  * @returns the number of minions
  * @throws ColonnadeError `misconfigured` if the folder holds work that must not be replaced, or cannot be written
  */
-export async function writeTree(
+export async function writePillarTree(
   folder: string,
   minions: Iterable<RenderedMinion> | AsyncIterable<RenderedMinion>,
   options: Options,
@@ -60,13 +60,13 @@ export async function writeTree(
       renameSync(path.join(draft, name), path.join(folder, name));
     if (removedFiles.length > 0)
       options.note?.(
-        `Removed ${quantity(removedFiles.length, 'minion')} that only the previous tree had: ${nameSome(removedFiles)}.`,
+        `Removed ${formatQuantity(removedFiles.length, 'minion')} that only the previous tree had: ${formatNameList(removedFiles)}.`,
       );
     return count;
   } catch (error) {
     const fsError = error as NodeJS.ErrnoException;
     if (fsError.syscall === undefined) throw error;
-    return refuseFile(folder, 'cannot be written')(fsError);
+    return createFileErrorHandler(folder, 'cannot be written')(fsError);
   } finally {
     if (draft !== undefined) {
       await rm(draft, { recursive: true, force: true });
@@ -91,7 +91,7 @@ async function writeDraft(
     const yaml = formatSls(minion);
     // The first line replaces Salt's default renderers, so that Jinja never sees a value.
     const text = secrets === undefined ? `#!yaml\n${yaml}` : `#!gpg|yaml\n${await secrets.encrypt(yaml)}`;
-    await add(`${MINIONS_DIR}/${slsNameOf(minion.id)}.sls`, text);
+    await add(`${MINIONS_DIR}/${toSlsName(minion.id)}.sls`, text);
     signal.throwIfAborted();
   }
   const count = checksums.length;
@@ -108,7 +108,7 @@ function assertNoForeignFiles(folder: string): void {
   const names = readdirSync(folder).filter((name) => !name.startsWith('.'));
   if (names.length === 0) return;
   if (!has(CHECKSUMS_FILE) && !(has(TOP_FILE_NAME) && read(TOP_FILE_NAME) === TOP_FILE))
-    throw refusal(
+    throw refusalError(
       `${folder} contains files that colonnade render did not write. Choose a new or empty folder.`,
     );
   const knownChecksums = new Set([
@@ -116,7 +116,7 @@ function assertNoForeignFiles(folder: string): void {
     ...(has(CHECKSUMS_FILE) ? read(CHECKSUMS_FILE).split('\n') : []),
   ]);
   const editedFileError = (file: string) =>
-    refusal(
+    refusalError(
       `${path.join(folder, file)} was added or edited after the tree was rendered. Move it away, or choose another folder.`,
     );
   if (has(TOP_FILE_NAME) && !knownChecksums.has(formatChecksumLine(TOP_FILE_NAME, read(TOP_FILE_NAME))))
@@ -139,7 +139,7 @@ function assertNoOtherSecrets(folder: string, master: string | undefined): void 
     ? firstLine.slice(SECRETS_HEADER_PREFIX.length)
     : undefined;
   if (owner === undefined || owner === master) return;
-  throw refusal(
+  throw refusalError(
     `${folder} holds the real secrets of ${owner}, which this run would replace with ${master === undefined ? 'stand-ins' : `those of ${master}`}. Choose another folder.`,
   );
 }

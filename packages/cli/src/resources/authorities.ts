@@ -1,8 +1,8 @@
-import type { Answer } from '@colonnade/api-client';
-import { apiCommand } from '../api-command.ts';
-import { allFields, show } from '../terminal/answers.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { defineApiCommand } from '../api-command.ts';
+import { getAllFields, showResult } from '../terminal/answers.ts';
 
-type Authority = Answer<'POST /authorities'>;
+type Authority = OperationResponse<'POST /authorities'>;
 
 const args = { name: { help: 'the CA’s name, which recipes refer to as "ca"' } } as const;
 
@@ -13,8 +13,8 @@ const NEXT_STEP_BY_STATE: Record<Authority['state'], string> = {
   steady: 'step 3 of 3: the old root is dropped; apply your states, and back up crypto-kms',
 };
 
-export const AUTHORITIES = [
-  apiCommand('ca create', {
+export const AUTHORITY_COMMANDS = [
+  defineApiCommand('ca create', {
     group: 'manage the authorities that sign generated certificates',
     summary: 'create a certificate authority',
     details:
@@ -35,14 +35,14 @@ export const AUTHORITIES = [
     body: ({ args: { name }, options: { hosts, names } }) => ({ name, hosts: [...hosts], names: [...names] }),
     fields: getAuthorityFields,
   }),
-  apiCommand('ca list', {
+  defineApiCommand('ca list', {
     summary: 'list the certificate authorities',
     details: 'With --json, "bundle" contains the root certificates.',
     examples: [['ca list', 'all of them']],
     calls: 'GET /authorities',
     columns: { NAME: 'name', STATE: 'state', HOSTS: 'hosts', NAMES: 'names', EXPIRES: 'expires_at' },
   }),
-  apiCommand('ca rotate', {
+  defineApiCommand('ca rotate', {
     summary: 'perform the next of the three steps that replace a CA’s root',
     details:
       'The steps are: trust a new root, sign with it, and drop the old root. Each step reissues all certificates and cannot start until the previous one has finished. Apply your states on all minions between steps.',
@@ -50,12 +50,12 @@ export const AUTHORITIES = [
     examples: [['ca rotate internal', 'the next step']],
     calls: 'POST /authorities/:name/rotate',
     async shows(session, authority) {
-      await show(session, authority, getAuthorityFields);
+      await showResult(session, authority, getAuthorityFields);
       session.out.note(NEXT_STEP_BY_STATE[authority.state]);
     },
   }),
 ];
 
 function getAuthorityFields({ bundle: _, ...rest }: Authority) {
-  return allFields(rest);
+  return getAllFields(rest);
 }

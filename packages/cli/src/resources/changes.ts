@@ -4,10 +4,10 @@ import { parseValue } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { textOf } from '../terminal/answers.ts';
+import { formatValue } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
 
-export const changes = defineCommand({
+export const changesCommand = defineCommand({
   path: 'changes',
   summary: 'print changes as they happen',
   details:
@@ -81,7 +81,7 @@ function createPrinter({ out, json }: Session, once: boolean) {
     if (!hasPrintedHeader && !once && out.isTerminal)
       out.note('(watching for changes; press Ctrl-C to stop)');
     hasPrintedHeader = true;
-    const clock = textOf(data.clock);
+    const clock = formatValue(data.clock);
     if (name === 'reset') await printRow(clock, 'all', 'anything may have changed: read everything again');
     for (const key of data.changed ?? []) {
       const [kind = '', ...rest] = key.split(':');

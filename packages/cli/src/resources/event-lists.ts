@@ -1,15 +1,15 @@
-import type { Item, Request } from '@colonnade/api-client';
-import { serviceOfSource } from '@colonnade/contracts';
-import { isMapping, keepJson, partsOfJson, type Value } from '@colonnade/value';
+import type { OperationRequest, ResponseItem } from '@colonnade/api-client';
+import { parseServiceSource } from '@colonnade/contracts';
+import { attachRawJson, isMapping, splitJsonMembers, type Value } from '@colonnade/value';
 import type { Session } from '../session.ts';
-import { type Columns, showPages, textOf } from '../terminal/answers.ts';
+import { type Columns, formatValue, showPages } from '../terminal/answers.ts';
 
 type EventList = 'GET /events' | 'GET /services/:id/dead-letters';
 
 const attributeColumn =
   (name: string) =>
-  ({ event }: Item<'GET /events'>) =>
-    textOf(isMapping(event) ? event[name] : undefined);
+  ({ event }: ResponseItem<'GET /events'>) =>
+    formatValue(isMapping(event) ? event[name] : undefined);
 
 const EVENT_COLUMNS = {
   NUMBER: { right: 'number' },
@@ -17,27 +17,28 @@ const EVENT_COLUMNS = {
   SOURCE: attributeColumn('source'),
   TYPE: attributeColumn('type'),
   ID: attributeColumn('id'),
-} satisfies Columns<Item<'GET /events'>>;
+} satisfies Columns<ResponseItem<'GET /events'>>;
 
 const TERMINAL_COLUMNS = {
   NUMBER: { right: 'number' },
   STORED: 'stored_at',
-  FROM: (row) => serviceOfSource(attributeColumn('source')(row)) ?? 'Colonnade',
+  FROM: (row) => parseServiceSource(attributeColumn('source')(row)) ?? 'Colonnade',
   EVENT: attributeColumn('type'),
   'EVENT ID': attributeColumn('id'),
-} satisfies Columns<Item<'GET /events'>>;
+} satisfies Columns<ResponseItem<'GET /events'>>;
 
 /** Makes `--json` print the numbers in each event with the exact digits that were sent. */
-export function keepDigits<Page extends { items: readonly { event: Value }[] }>({
+export function preserveNumberDigits<Page extends { items: readonly { event: Value }[] }>({
   answer: page,
   json,
 }: {
   answer: Page;
   json: string;
 }): Page {
-  const texts = partsOfJson(partsOfJson(json).get('items') ?? '[]');
+  const texts = splitJsonMembers(splitJsonMembers(json).get('items') ?? '[]');
   for (const [index, { event }] of page.items.entries())
-    if (isMapping(event)) keepJson(event, partsOfJson(texts.get(String(index)) ?? '{}').get('event') ?? '{}');
+    if (isMapping(event))
+      attachRawJson(event, splitJsonMembers(texts.get(String(index)) ?? '{}').get('event') ?? '{}');
   return page;
 }
 
@@ -45,15 +46,15 @@ export function keepDigits<Page extends { items: readonly { event: Value }[] }>(
 export function showEvents<Name extends EventList>(
   session: Session,
   name: Name,
-  { limit, ...request }: Pick<Request<Name>, 'params' | 'query'> & { limit?: string | undefined },
-  extraColumns: Columns<Item<'GET /services/:id/dead-letters'>> = {},
+  { limit, ...request }: Pick<OperationRequest<Name>, 'params' | 'query'> & { limit?: string | undefined },
+  extraColumns: Columns<ResponseItem<'GET /services/:id/dead-letters'>> = {},
 ): Promise<void> {
   const read = (page: { limit: number; cursor: string | undefined }) => {
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
     return session
       .api()
       .callWithJson(name as 'GET /services/:id/dead-letters', { ...request, query } as never)
-      .then(keepDigits);
+      .then(preserveNumberDigits);
   };
   return showPages(session, limit, read, {
     ...(session.isForPerson ? TERMINAL_COLUMNS : EVENT_COLUMNS),

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { type Api, createApi } from '@colonnade/api-client';
-import { ColonnadeError, traceOfEnv } from '@colonnade/contracts';
-import { jsonOfParts, keepJson, parseValue, ValueError } from '@colonnade/value';
+import { ColonnadeError, readTraceFromEnv } from '@colonnade/contracts';
+import { attachRawJson, joinJsonMembers, parseValue, ValueError } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
-import { apiSettings, readPrivate } from '../host/profiles.ts';
-import { type Session, trustAuthority } from '../session.ts';
-import { showWarned } from '../terminal/answers.ts';
-import { keepDigits } from './event-lists.ts';
+import { readPrivateFile, resolveApiSettings } from '../host/profiles.ts';
+import { type Session, trustCaFile } from '../session.ts';
+import { showResultWithWarnings } from '../terminal/answers.ts';
+import { preserveNumberDigits } from './event-lists.ts';
 
 const KEY_OPTION = {
   'key-file': { value: 'FILE', required: true, help: 'the service’s key, from "service create --save"' },
@@ -15,7 +15,7 @@ const KEY_OPTION = {
 const WAIT_S = 30;
 
 /** Commands that act as a service, for experiments and scripts. */
-export const EVENTS_AS_SERVICE = [
+export const EVENTS_AS_SERVICE_COMMANDS = [
   defineCommand({
     path: 'events publish',
     summary: 'publish one event as a service',
@@ -28,15 +28,15 @@ export const EVENTS_AS_SERVICE = [
     examples: [[`events publish order.placed '{"total": 42}' --key-file shop/key`, 'an order']],
     async run(session, { args: { type, data = 'null' }, options }) {
       const event = { id: randomUUID(), type, data: parseData(data) };
-      const json = jsonOfParts([
+      const json = joinJsonMembers([
         ['id', JSON.stringify(event.id)],
         ['type', JSON.stringify(type)],
         ['data', data],
       ]);
       const api = await signIn(session, options['key-file']);
-      await showWarned(
+      await showResultWithWarnings(
         session,
-        await api.call('POST /events', { body: keepJson(event, json) as typeof event }),
+        await api.call('POST /events', { body: attachRawJson(event, json) as typeof event }),
       );
     },
   }),
@@ -49,7 +49,7 @@ export const EVENTS_AS_SERVICE = [
     async run(session, { options }) {
       const api = await signIn(session, options['key-file']);
       const body = { limit: 1n, wait_s: BigInt(WAIT_S) };
-      const [next] = keepDigits(await api.callWithJson('POST /events/next', { body })).items;
+      const [next] = preserveNumberDigits(await api.callWithJson('POST /events/next', { body })).items;
       if (next === undefined)
         throw new ColonnadeError('not_found', `no event arrived within ${WAIT_S} seconds`);
       await session.out.json(next.event);
@@ -60,14 +60,14 @@ export const EVENTS_AS_SERVICE = [
 
 /** Returns an API client that is authenticated as the service. The profile supplies only the URL and the CA. */
 async function signIn({ env, chosen, signal }: Session, keyFile: string): Promise<Api> {
-  const key = readPrivate(keyFile, 'the key file')?.trim();
+  const key = readPrivateFile(keyFile, 'the key file')?.trim();
   if (!key) throw usageError(`--key-file: ${keyFile} does not exist, or is empty`);
-  const { url, caFile } = apiSettings(
+  const { url, caFile } = resolveApiSettings(
     { ...env, COLONNADE_TOKEN_FILE: undefined, COLONNADE_TOKEN: key },
     chosen,
   );
-  trustAuthority(caFile);
-  const options = { signal, timeoutMs: 2 * WAIT_S * 1000, trace: traceOfEnv(env) };
+  trustCaFile(caFile);
+  const options = { signal, timeoutMs: 2 * WAIT_S * 1000, trace: readTraceFromEnv(env) };
   const { token } = await createApi(url, key, options).call('POST /identity/token');
   return createApi(url, token, options);
 }

@@ -1,19 +1,25 @@
-import { canonicalText } from '@colonnade/value';
-import { apiCommand } from '../api-command.ts';
+import { stringifyCanonical } from '@colonnade/value';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { deliveryText, describeSubscription } from '../descriptions/services.ts';
+import { describeDelivery, describeSubscription } from '../descriptions/services.ts';
 import {
-  allFields,
+  getAllFields,
   LIMIT_OPTION,
   type PageRequest,
-  show,
   showPages,
-  showWarned,
+  showResult,
+  showResultWithWarnings,
 } from '../terminal/answers.ts';
-import { listChange } from '../terminal/losses.ts';
-import { countOf, given, listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { describeListChange } from '../terminal/losses.ts';
+import {
+  omitUndefined,
+  parseIntegerOption,
+  parseTimeOption,
+  TIME_OPTIONS,
+  toOptionalList,
+} from '../terminal/option-values.ts';
 import { showEvents } from './event-lists.ts';
-import { backlogOf, readServices, readSubscriptions } from './subscribers.ts';
+import { countBacklog, readServices, readSubscriptions } from './subscribers.ts';
 
 const args = { service: { help: 'the subscribing service' } } as const;
 
@@ -21,10 +27,10 @@ const DEAD_LETTER_OPTION = {
   number: { value: 'N', help: 'only this dead letter, as shown by "events dead --subscriber"' },
 } as const;
 const buildDeadLetterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
-  number: number === undefined ? undefined : BigInt(countOf('number', number)),
+  number: number === undefined ? undefined : BigInt(parseIntegerOption('number', number)),
 });
 
-export const EVENTS = [
+export const EVENT_COMMANDS = [
   defineCommand({
     path: 'events list',
     group: 'publish, receive and list events, and retry failed ones',
@@ -44,11 +50,11 @@ export const EVENTS = [
     ],
     calls: 'GET /events',
     run(session, { args: { pattern }, options: { since, limit } }) {
-      const query = { match: pattern, since: timeOf('--since', since, Date.now()) };
+      const query = { match: pattern, since: parseTimeOption('--since', since, Date.now()) };
       return showEvents(session, 'GET /events', { query, limit });
     },
   }),
-  apiCommand('events replay', {
+  defineApiCommand('events replay', {
     summary: "redeliver a subscriber's dead letters",
     args,
     options: DEAD_LETTER_OPTION,
@@ -56,20 +62,20 @@ export const EVENTS = [
     calls: 'POST /services/:id/dead-letters/replay',
     body: buildDeadLetterBody,
   }),
-  apiCommand('events retry-hooks', {
+  defineApiCommand('events retry-hooks', {
     summary: "rerun the failed hooks for a service's event",
     args: { number: { help: 'event number, as shown by "events dead" or "events list"' } },
     examples: [['events retry-hooks 17', 'after you have fixed the hook']],
     calls: 'POST /events/:number/retry-hooks',
     async shows(session, _, { args: { number } }) {
-      await show(session, { number }, allFields);
+      await showResult(session, { number }, getAllFields);
       if (!session.isForPerson)
         session.out.note(
           'the hooks are queued; see "colonnade hooks history external-event" for the results',
         );
     },
   }),
-  apiCommand('events discard', {
+  defineApiCommand('events discard', {
     summary: "delete a subscriber's dead letters",
     args,
     options: DEAD_LETTER_OPTION,
@@ -78,7 +84,7 @@ export const EVENTS = [
     calls: 'POST /services/:id/dead-letters/discard',
     body: buildDeadLetterBody,
   }),
-  apiCommand('subscription set', {
+  defineApiCommand('subscription set', {
     group: 'choose which events one of your services receives',
     summary: 'set which events a service receives',
     details:
@@ -112,20 +118,20 @@ export const EVENTS = [
       ],
     ],
     calls: 'PUT /services/:id/subscription',
-    shows: showWarned,
+    shows: showResultWithWarnings,
     effect({ subscription }, { args: { service } }, body) {
       const listSettings = ({ events, webhook, scope }: typeof body) =>
         [...events, webhook, scope]
           .filter((setting) => setting !== undefined)
-          .map((setting) => (typeof setting === 'string' ? setting : canonicalText(setting)));
+          .map((setting) => (typeof setting === 'string' ? setting : stringifyCanonical(setting)));
       if (!subscription) return undefined;
-      return listChange([service, 'settings'], listSettings(subscription), listSettings(body));
+      return describeListChange([service, 'settings'], listSettings(subscription), listSettings(body));
     },
     body({ args: { pattern }, options }) {
-      const scope = given({
-        collections: listIfGiven(options.collection),
-        name_prefixes: listIfGiven(options['name-prefix']),
-        tgt_types: listIfGiven(options['target-type']),
+      const scope = omitUndefined({
+        collections: toOptionalList(options.collection),
+        name_prefixes: toOptionalList(options['name-prefix']),
+        tgt_types: toOptionalList(options['target-type']),
       });
       return {
         events: [...pattern],
@@ -134,13 +140,13 @@ export const EVENTS = [
       };
     },
   }),
-  apiCommand('subscription get', {
+  defineApiCommand('subscription get', {
     summary: 'show what a service receives and how many events are waiting',
     args,
     examples: [['subscription get billing', 'one subscription']],
     calls: 'GET /services/:id/subscription',
     shows: (session, response, { args: { service } }) =>
-      show(session, response, allFields, () => describeSubscription(service, response)),
+      showResult(session, response, getAllFields, () => describeSubscription(service, response)),
   }),
   defineCommand({
     path: 'subscription list',
@@ -154,20 +160,23 @@ export const EVENTS = [
         const { items, next_cursor } = await readServices(session, pageRequest);
         const subscriptions = await readSubscriptions(session, items);
         return {
-          items: subscriptions.map((subscription) => ({ ...subscription, backlog: backlogOf(subscription) })),
+          items: subscriptions.map((subscription) => ({
+            ...subscription,
+            backlog: countBacklog(subscription),
+          })),
           next_cursor,
         };
       };
       return showPages(session, limit, read, {
         SERVICE: 'service',
         RECEIVES: 'events',
-        DELIVERY: deliveryText,
+        DELIVERY: describeDelivery,
         BACKLOG: { right: 'backlog' },
         'DEAD LETTERS': { right: 'dead_letters' },
       });
     },
   }),
-  apiCommand('subscription secret', {
+  defineApiCommand('subscription secret', {
     summary: "show the secret that signs the requests to a service's webhook",
     details:
       'The secret changes when the webhook URL changes, and when you delete and recreate the subscription. Piped or redirected output contains only the secret.',
@@ -176,10 +185,10 @@ export const EVENTS = [
     calls: 'POST /services/:id/webhook-secret',
     shows: (session, response) =>
       session.out.isTerminal || session.json || session.csv
-        ? show(session, response, allFields)
+        ? showResult(session, response, getAllFields)
         : session.out.line(response.secret),
   }),
-  apiCommand('subscription delete', {
+  defineApiCommand('subscription delete', {
     summary: 'delete a subscription, including its waiting events and dead letters',
     details: 'If you subscribe again later, the webhook gets a new secret.',
     args,

@@ -1,10 +1,17 @@
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { type ExplainedField, isStopName, SECRET_MASK } from '@colonnade/contracts';
-import { entriesOf, isMapping, isPlainText, type Value } from '@colonnade/value';
-import { isMarker, outlineOf, outlineText, tagOf, writePath, writeReference } from '@colonnade/value/outline';
-import { textOf, valueText } from '../terminal/answers.ts';
+import { isMapping, isPlainText, orderedEntries, type Value } from '@colonnade/value';
+import {
+  formatFieldPath,
+  formatOutline,
+  formatReference,
+  getMarkerTag,
+  isMarker,
+  valueToOutline,
+} from '@colonnade/value/outline';
+import { formatPillarValue, formatValue } from '../terminal/answers.ts';
 
-type Key = Answer<'GET /explain'>['keys'][number];
+type Key = OperationResponse<'GET /explain'>['keys'][number];
 type Origin = Key['winner'];
 type DisplayOptions = { showsLayers: boolean; omitsValues: boolean };
 
@@ -12,7 +19,7 @@ type DisplayOptions = { showsLayers: boolean; omitsValues: boolean };
 const MAX_COLUMN_WIDTH = 40;
 
 /** Formats one row per field: its path, the value the minion gets, and the source of that value. */
-export function keyLines(keys: readonly Key[], { showsLayers, omitsValues }: DisplayOptions): string[] {
+export function formatKeyLines(keys: readonly Key[], { showsLayers, omitsValues }: DisplayOptions): string[] {
   const groups = keys.map((key) => ({ key, rows: buildRows(key, omitsValues) }));
   const allRows = groups.flatMap(({ rows }) => rows);
   const getColumnWidth = (cell: 'path' | 'value') =>
@@ -65,15 +72,15 @@ function splitIntoFields({ value, is_secret, winner, overrode, merge, paths = []
   const allScopes = (merge === undefined ? [winner] : [winner, ...overrode])
     .map(({ pillarenv }) => pillarenv)
     .reverse();
-  const scopesByPath = new Map(paths.map(({ path, from }) => [writePath(path.map(textOf)), from]));
+  const scopesByPath = new Map(paths.map(({ path, from }) => [formatFieldPath(path.map(formatValue)), from]));
   const split = (node: Value, keys: readonly string[], inherited: string[]): ExplainedField[] => {
-    const path = writePath(keys);
+    const path = formatFieldPath(keys);
     const from = scopesByPath.get(path) ?? inherited;
-    const members = isMapping(node) && !isMarker(node) ? entriesOf(node) : [];
+    const members = isMapping(node) && !isMarker(node) ? orderedEntries(node) : [];
     if (members.length === 0) return [{ path, value: node, is_secret, from }];
     return members.flatMap(([key, member]) => split(member, [...keys, key], from));
   };
-  return split(outlineOf(value), [], allScopes);
+  return split(valueToOutline(value), [], allScopes);
 }
 
 function formatLayerLines({ winner, overrode, merge }: Key): string[] {
@@ -82,8 +89,8 @@ function formatLayerLines({ winner, overrode, merge }: Key): string[] {
     const parts = [
       `${i === 0 ? 'won ' : merge === undefined ? 'over' : 'with'} ${formatOrigin(origin)}`,
       ...(pid === null ? [] : [version === undefined ? pid : `${pid} clock ${version}`]),
-      ...(by === undefined ? [] : [`by ${textOf(by)} at ${textOf(at)}`]),
-      ...(by === undefined || value === undefined ? [] : [valueText(origin)]),
+      ...(by === undefined ? [] : [`by ${formatValue(by)} at ${formatValue(at)}`]),
+      ...(by === undefined || value === undefined ? [] : [formatPillarValue(origin)]),
       ...(reason === undefined ? [] : [`reason: ${reason}`]),
     ];
     return `  ${parts.join('  ')}`;
@@ -91,16 +98,16 @@ function formatLayerLines({ winner, overrode, merge }: Key): string[] {
 }
 
 function formatPath(name: string, path: string): string {
-  return path === '' ? writeReference(name) : `${writeReference(name)}:${path}`;
+  return path === '' ? formatReference(name) : `${formatReference(name)}:${path}`;
 }
 
 /** Quotes a string only if it could be mistaken for another type. */
 function formatFieldValue({ value, is_secret, marker, fault }: ExplainedField): string {
   if (fault !== undefined) return '(broken)';
-  if (tagOf(marker) === '!remove') return '(removed)';
+  if (getMarkerTag(marker) === '!remove') return '(removed)';
   if (is_secret && value === SECRET_MASK) return SECRET_MASK;
   const isBare = typeof value === 'string' && /^[\w/](?:[ -~]*[!-~])?$/u.test(value) && isPlainText(value);
-  return isBare ? value : outlineText(value);
+  return isBare ? value : formatOutline(value);
 }
 
 function describeMarker({ marker, refers_to: targets = [], fault }: ExplainedField): string {
@@ -108,7 +115,7 @@ function describeMarker({ marker, refers_to: targets = [], fault }: ExplainedFie
     ({ path, from }) => `${path}${from.length === 0 ? '' : ` in ${from.map(formatScope).join(' and ')}`}`,
   );
   return [
-    tagOf(marker) === '!generate' ? ', generated' : '',
+    getMarkerTag(marker) === '!generate' ? ', generated' : '',
     targetTexts.length === 0 ? '' : `, from ${targetTexts.join(', ')}`,
     fault === undefined ? '' : `: ${fault}`,
   ].join('');

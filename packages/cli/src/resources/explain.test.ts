@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { fromPlain } from '@colonnade/value';
-import { explanationLines } from './explain.ts';
+import { formatExplanation } from './explain.ts';
 
 const buildExplanation = (overrides: object) =>
   fromPlain({
@@ -13,13 +13,13 @@ const buildExplanation = (overrides: object) =>
     keys: [],
     scopes: [],
     ...overrides,
-  }) as Answer<'GET /explain'>;
+  }) as OperationResponse<'GET /explain'>;
 
 test('lists rule-based memberships below the heading, but only if there are any', () => {
   const heading = 'web-1 of east, clock 7, pillarenv base';
   const emptyMessage = '(it gets no pillar)';
-  assert.deepEqual(explanationLines(buildExplanation({}), undefined), [heading, emptyMessage]);
-  assert.deepEqual(explanationLines(buildExplanation({ rule_collections: ['debian', 'edge'] }), undefined), [
+  assert.deepEqual(formatExplanation(buildExplanation({}), undefined), [heading, emptyMessage]);
+  assert.deepEqual(formatExplanation(buildExplanation({ rule_collections: ['debian', 'edge'] }), undefined), [
     ...[heading, 'a member by rule of debian, edge', emptyMessage],
   ]);
 });
@@ -27,12 +27,12 @@ test('lists rule-based memberships below the heading, but only if there are any'
 test('summarizes long lists of scopes and collections unless all are requested', () => {
   const ids = [...'abcdefghi'];
   const explanation = buildExplanation({ pillarenv: ids.join(','), rule_collections: ids });
-  assert.deepEqual(explanationLines(explanation, undefined).slice(0, 2), [
+  assert.deepEqual(formatExplanation(explanation, undefined).slice(0, 2), [
     'web-1 of east, clock 7, pillarenv 9 scopes (--layers lists them)',
     'a member by rule of 9 collections (--layers lists them)',
   ]);
   assert.equal(
-    explanationLines(explanation, undefined, { showsLayers: true })[1],
+    formatExplanation(explanation, undefined, { showsLayers: true })[1],
     `a member by rule of ${ids.join(', ')}`,
   );
 });

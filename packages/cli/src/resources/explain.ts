@@ -1,22 +1,22 @@
-import type { Answer, Body } from '@colonnade/api-client';
+import type { OperationBody, OperationResponse } from '@colonnade/api-client';
 import { ColonnadeError, SECRET_MASK } from '@colonnade/contracts';
 import { isMapping, type Value } from '@colonnade/value';
-import { mapMarkers, markerOf, plainOf } from '@colonnade/value/outline';
+import { createMarker, mapMarkers, outlineToValue } from '@colonnade/value/outline';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { findMaster } from '../find-master.ts';
-import { generationLines, policyLines } from '../policies/explain.ts';
+import { formatGenerationLines, formatPolicyLines } from '../policies/explain.ts';
 import { showLines } from '../terminal/answers.ts';
 import { readTaggedDocument } from '../terminal/input.ts';
-import { listIfGiven, momentOf } from '../terminal/option-values.ts';
-import { keyLines } from './explain-fields.ts';
+import { parseClockOrTime, toOptionalList } from '../terminal/option-values.ts';
+import { formatKeyLines } from './explain-fields.ts';
 
-type Explanation = Answer<'GET /explain'>;
-type Changes = Body<'POST /explain/preview'>['changes'];
+type Explanation = OperationResponse<'GET /explain'>;
+type Changes = OperationBody<'POST /explain/preview'>['changes'];
 
 const MAX_LISTED = 8;
 
-export const explain = defineCommand({
+export const explainCommand = defineCommand({
   path: 'explain',
   summary: 'show what a minion gets, and where each value comes from',
   details:
@@ -49,7 +49,7 @@ export const explain = defineCommand({
     const { pillarenv, name, with: file, collection } = options;
     const master = options.master ?? (await findMaster(session.api(), minion));
     if (master === undefined) throw new ColonnadeError('not_found', `no master has a minion ${minion}`);
-    const at = options.at === undefined ? undefined : momentOf('at', options.at);
+    const at = options.at === undefined ? undefined : parseClockOrTime('at', options.at);
     const values = options['omit-values'] ? 'omit' : undefined;
     const request = {
       master,
@@ -60,14 +60,14 @@ export const explain = defineCommand({
       layers: options.layers ? 'show' : undefined,
     } as const;
     const changes = file === undefined ? undefined : await readChanges(file);
-    const collections = listIfGiven(collection);
+    const collections = toOptionalList(collection);
     const api = session.api();
     const explanation = await (changes === undefined && collections === undefined
       ? api.call('GET /explain', { query: { ...request, at: at?.toString() } })
       : api.call('POST /explain/preview', { body: { ...request, changes, collections } }));
     for (const warning of explanation.warnings ?? []) session.out.note(`warning: ${warning}`);
     await showLines(session, explanation, (result) =>
-      explanationLines(session.isForPerson ? withoutOwners(result) : result, name, {
+      formatExplanation(session.isForPerson ? withoutOwners(result) : result, name, {
         showsLayers: options.layers,
         omitsValues: options['omit-values'],
       }),
@@ -95,7 +95,7 @@ async function readChanges(file: string): Promise<Changes> {
 function fromTagged(change: Value): Value {
   if (!isMapping(change) || change.value === undefined) return change;
   const { value, ...rest } = change;
-  const plain = plainOf(value);
+  const plain = outlineToValue(value);
   if (plain !== undefined || rest.is_secret === true) return { ...rest, value: plain ?? null };
   return { ...rest, outline: value };
 }
@@ -107,13 +107,13 @@ function withoutSecret(change: Value): Value {
   if (rest.is_secret === true) return rest;
   if (change.outline === undefined) return change;
   const outline = mapMarkers(change.outline, ({ tag, marker }) =>
-    tag === '!secret' && marker[tag] !== null ? markerOf(tag, SECRET_MASK) : marker,
+    tag === '!secret' && marker[tag] !== null ? createMarker(tag, SECRET_MASK) : marker,
   );
   return { ...change, outline };
 }
 
 /** Formats an explanation: a heading, then one row for each field that the minion gets. */
-export function explanationLines(
+export function formatExplanation(
   explanation: Explanation,
   nameFilter: string | undefined,
   { showsLayers = false, omitsValues = false } = {},
@@ -128,17 +128,17 @@ export function explanationLines(
       ? items.join(separator)
       : `${items.length} ${noun} (--layers lists them)`;
   const heading = `${minion_id} of ${master}, clock ${clockText}, pillarenv ${formatList(pillarenv.split(','), ',', 'scopes')}`;
-  const lines = keyLines(matchingKeys, { showsLayers, omitsValues });
+  const lines = formatKeyLines(matchingKeys, { showsLayers, omitsValues });
   const emptyMessage = nameFilter === undefined ? '(it gets no pillar)' : `(it does not get "${nameFilter}")`;
   const byRule =
     ruleCollections === undefined
       ? []
       : [`a member by rule of ${formatList(ruleCollections, ', ', 'collections')}`];
-  const policies = nameFilter === undefined ? policyLines(explanation) : [];
+  const policies = nameFilter === undefined ? formatPolicyLines(explanation) : [];
   return [
     heading,
     ...(explanation.gaps ?? []).map((gap) => `gap: ${gap}`),
-    ...generationLines(explanation),
+    ...formatGenerationLines(explanation),
     ...byRule,
     ...(lines.length > 0 ? lines : [emptyMessage]),
     ...policies,

@@ -1,8 +1,8 @@
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { writeNewFile } from '../new-file.ts';
 import { escapeText } from '../terminal/escape.ts';
-import { formatOfFile } from '../terminal/input.ts';
+import { inferFileFormat } from '../terminal/input.ts';
 import { createProgress, type Output } from '../terminal/output.ts';
 
 const MIB = 1024 * 1024;
@@ -26,7 +26,7 @@ export const exportCommand = defineCommand({
   ],
   async run({ api, out, json, signal }, { options }) {
     const file = options['output-file'];
-    const fileFormat = file === undefined ? undefined : formatOfFile(file);
+    const fileFormat = file === undefined ? undefined : inferFileFormat(file);
     const format = options.format ?? (json || fileFormat === 'json' ? 'json' : 'yaml');
     const response = await api().stream('GET /export', { query: { format, secrets: options.secrets } });
     using progress = createProgress();
@@ -43,9 +43,13 @@ export const exportCommand = defineCommand({
       await (file === undefined ? print(out, download()) : writeNewFile(file, download()));
     } catch (cause) {
       if (signal.aborted || cause instanceof ColonnadeError) throw cause;
-      throw new ColonnadeError('unavailable', `the export was cut off after ${quantity(bytes, 'byte')}`, {
-        cause,
-      });
+      throw new ColonnadeError(
+        'unavailable',
+        `the export was cut off after ${formatQuantity(bytes, 'byte')}`,
+        {
+          cause,
+        },
+      );
     }
   },
 });

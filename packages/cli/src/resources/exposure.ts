@@ -1,13 +1,13 @@
-import type { Api, Item, Query } from '@colonnade/api-client';
+import type { Api, OperationQuery, ResponseItem } from '@colonnade/api-client';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { resolveMinion } from '../find-master.ts';
 import type { Session } from '../session.ts';
-import { showTableIfAny, targetText } from '../terminal/answers.ts';
+import { formatTarget, showTableIfAny } from '../terminal/answers.ts';
 
-type Row = Item<'GET /exposure'>;
+type Row = ResponseItem<'GET /exposure'>;
 
-export const exposure = defineCommand({
+export const exposureCommand = defineCommand({
   path: 'exposure',
   summary: 'list the secrets that a user or a minion may know',
   details:
@@ -36,7 +36,7 @@ export const exposure = defineCommand({
     const report = await readExposure(session.api(), query, session.out.note);
     if (session.json) return await session.out.json(report);
     await showTableIfAny(session, report.items, {
-      TARGET: targetText,
+      TARGET: formatTarget,
       NAME: 'name',
       FIELD: 'field',
       WHY: 'why',
@@ -58,7 +58,7 @@ async function buildQuery(
     minion?: string;
     collection: readonly string[];
   },
-): Promise<Query<'GET /exposure'>> {
+): Promise<OperationQuery<'GET /exposure'>> {
   const { user, minion, collection } = options;
   if ((user === undefined) === (minion === undefined))
     throw usageError('specify either --user USER or --minion ID');
@@ -71,7 +71,7 @@ async function buildQuery(
 }
 
 /** Reads and merges all pages, because two pages may list the same secret for different reasons. */
-async function readExposure(api: Api, query: Query<'GET /exposure'>, note: (text: string) => void) {
+async function readExposure(api: Api, query: OperationQuery<'GET /exposure'>, note: (text: string) => void) {
   const rows = new Map<string, Row>();
   const limits = new Set<string>();
   let cursor: string | undefined;

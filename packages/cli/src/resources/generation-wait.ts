@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 const POLL_INTERVAL_MS = 500;
@@ -22,7 +22,7 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
     const text =
       running === null
         ? 'waiting for the generation to start'
-        : `${running.done} of ${quantity(Number(running.minions), 'minion')}: ${running.step}`;
+        : `${running.done} of ${formatQuantity(Number(running.minions), 'minion')}: ${running.step}`;
     if (text !== lastProgress) session.out.note(text);
     lastProgress = text;
     await sleep(POLL_INTERVAL_MS);

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { fromPlain } from '@colonnade/value';
-import { generationFields } from './generations.ts';
+import { getGenerationFields } from './generations.ts';
 
 const getFields = (names_left_out: number) =>
-  generationFields(
+  getGenerationFields(
     fromPlain({
       id: '2026-01-31T12:00:00.000Z',
       updated_count: 2 + names_left_out,
       names_left_out,
       updated: [{ master: 'east', minion_id: 'web-1' }],
       failed: [],
-    }) as Answer<'GET /generations/:id'>,
+    }) as OperationResponse<'GET /generations/:id'>,
   );
 
 test('mentions omitted names only when there are some', () => {

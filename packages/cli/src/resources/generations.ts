@@ -1,14 +1,14 @@
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
-import { apiCommand } from '../api-command.ts';
-import { describeGeneration, describeProgress } from '../descriptions/generations.ts';
-import { allFields, type Field, show, textOf } from '../terminal/answers.ts';
+import { defineApiCommand } from '../api-command.ts';
+import { describeGeneration, describeGenerationProgress } from '../descriptions/generations.ts';
+import { formatValue, getAllFields, type OutputField, showResult } from '../terminal/answers.ts';
 import { waitForGeneration } from './generation-wait.ts';
 
 const WAIT_S = 3600;
 
-export const GENERATIONS = [
-  apiCommand('generation get', {
+export const GENERATION_COMMANDS = [
+  defineApiCommand('generation get', {
     group: 'follow the runs that compile changed pillars for hooks',
     summary: 'show one generation, with the minions that it updated and those that failed',
     details:
@@ -16,10 +16,10 @@ export const GENERATIONS = [
     args: { id: { help: 'its start time, as shown by "generation list"' } },
     examples: [['generation get 2026-01-31T12:00:00.000Z', 'one generation']],
     calls: 'GET /generations/:id',
-    fields: generationFields,
+    fields: getGenerationFields,
     describe: describeGeneration,
   }),
-  apiCommand('generation list', {
+  defineApiCommand('generation list', {
     summary: 'list policy generations, newest first',
     examples: [['generation list --limit 10', 'the last ten']],
     calls: 'GET /generations',
@@ -32,7 +32,7 @@ export const GENERATIONS = [
       REASON: 'reason',
     },
   }),
-  apiCommand('generation run', {
+  defineApiCommand('generation run', {
     summary: 'recompile the policies of all minions',
     details: 'With --wait, shows progress for up to an hour and fails if the generation fails.',
     options: {
@@ -57,34 +57,37 @@ export const GENERATIONS = [
           : session.out.note('generation requested');
       const id = await waitForGeneration(session, WAIT_S);
       const generation = await session.api().call('GET /generations/:id', { params: { id } });
-      await show(session, generation, generationFields, describeGeneration);
+      await showResult(session, generation, getGenerationFields, describeGeneration);
       if (generation.status !== 'failed') return;
       const reason = generation.reason ?? generation.failed[0]?.reason;
       throw new ColonnadeError('conflict', `generation ${id} has failed${reason ? `: ${reason}` : ''}`);
     },
   }),
-  apiCommand('generation status', {
+  defineApiCommand('generation status', {
     summary: 'show the running generation and its progress',
     examples: [['generation status', 'what is running now, and whether another run is due']],
     calls: 'GET /generations/current',
-    describe: describeProgress,
+    describe: describeGenerationProgress,
     fields: ({ running, ...rest }) => {
       const { id = null, ...progress } = running ?? {};
-      return [{ running: id }, progress, rest].flatMap(allFields);
+      return [{ running: id }, progress, rest].flatMap(getAllFields);
     },
   }),
 ];
 
-export function generationFields(generation: Answer<'GET /generations/:id'>): Field[] {
+export function getGenerationFields(generation: OperationResponse<'GET /generations/:id'>): OutputField[] {
   const { updated, failed, names_left_out: omittedCount, timing = [], ...rest } = generation;
   const formatMinion = (minion: (typeof updated)[number]) => `${minion.master}/${minion.minion_id}`;
   return [
-    ...allFields(rest),
-    ['updated', textOf(updated.map(formatMinion))],
+    ...getAllFields(rest),
+    ['updated', formatValue(updated.map(formatMinion))],
     ...failed.map(
-      (failure): Field => [formatMinion(failure), `${textOf(failure.reason)}; refresh ${failure.refresh}`],
+      (failure): OutputField => [
+        formatMinion(failure),
+        `${formatValue(failure.reason)}; refresh ${failure.refresh}`,
+      ],
     ),
-    ...timing.map(({ step, ms }): Field => [step, `${ms} ms`]),
+    ...timing.map(({ step, ms }): OutputField => [step, `${ms} ms`]),
     ...(omittedCount > 0 ? [['not shown', `${omittedCount} more, included in the counts`] as const] : []),
   ];
 }

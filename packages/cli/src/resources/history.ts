@@ -1,34 +1,40 @@
-import type { Answer } from '@colonnade/api-client';
-import { nameScope } from '@colonnade/api-client/audit-sentences';
-import { entriesOf, isMapping, objectOf, orderedText, type Value } from '@colonnade/value';
-import { detailText, viewChange, visibleName } from '@colonnade/value/changes';
-import { isMarker, outlineOf, outlineText } from '@colonnade/value/outline';
-import { apiCommand } from '../api-command.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { formatScopeName } from '@colonnade/api-client/audit-sentences';
+import { isMapping, orderedEntries, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
+import { buildChangeView, escapeName, formatDiffLine } from '@colonnade/value/changes';
+import { formatOutline, isMarker, valueToOutline } from '@colonnade/value/outline';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeRetention, describeVersion } from '../descriptions/pillars.ts';
 import {
-  allFields,
   type Columns,
+  formatPillarValue,
+  formatTarget,
+  formatValue,
+  getAllFields,
   LIMIT_OPTION,
-  show,
   showLines,
   showList,
+  showResult,
   TARGET_COLUMN,
-  targetText,
-  textOf,
-  valueText,
 } from '../terminal/answers.ts';
-import { clip } from '../terminal/table.ts';
-import { PILLAR, PILLAR_ARGUMENT, PILLAR_OR_DELETED, resolvePid, TARGET_OPTIONS } from './target.ts';
+import { clipToWidth } from '../terminal/table.ts';
+import {
+  PILLAR_ARGUMENT,
+  PILLAR_LOOKUP,
+  PILLAR_OR_DELETED_LOOKUP,
+  resolvePid,
+  TARGET_OPTIONS,
+} from './target.ts';
 
-export type Version = Answer<'GET /pillars/:pid/versions/:tick'>;
-export type Diff = Answer<'GET /pillars/:pid/diff'>;
+export type PillarVersionResponse = OperationResponse<'GET /pillars/:pid/versions/:tick'>;
+export type PillarDiff = OperationResponse<'GET /pillars/:pid/diff'>;
 
 const OUTLINE_WIDTH = 60;
 
-export const HISTORY = [
-  apiCommand('diff', {
-    ...PILLAR_OR_DELETED,
+export const HISTORY_COMMANDS = [
+  defineApiCommand('diff', {
+    ...PILLAR_OR_DELETED_LOOKUP,
     summary: 'show the last change of a pillar, or compare two versions',
     details:
       'For a secret, this shows only whether the encrypted value changed. A secret field gets a new ID each time it is set. Use "history" to find the clocks.',
@@ -44,7 +50,7 @@ export const HISTORY = [
     ],
     calls: 'GET /pillars/:pid/diff',
     query: ({ options: { from, to } }) => ({ from, to }),
-    shows: (session, diff) => showLines(session, diff, diffLines),
+    shows: (session, diff) => showLines(session, diff, formatDiffLines),
   }),
   defineCommand({
     path: 'history',
@@ -78,17 +84,17 @@ export const HISTORY = [
       const version = await session
         .api()
         .call('GET /pillars/:pid/versions/:tick', { params: { pid, tick: clock } });
-      await show(
+      await showResult(
         session,
         version,
         ({ outline, ...rest }) =>
-          allFields(outline === undefined ? rest : { ...rest, value: outlineText(outline) }),
+          getAllFields(outline === undefined ? rest : { ...rest, value: formatOutline(outline) }),
         describeVersion,
       );
     },
   }),
-  apiCommand('pillar purge', {
-    ...PILLAR,
+  defineApiCommand('pillar purge', {
+    ...PILLAR_LOOKUP,
     summary: 'permanently remove a pillar and all its history',
     details: 'For a deleted pillar, specify its pid.',
     examples: [['pillar purge 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
@@ -96,8 +102,8 @@ export const HISTORY = [
     calls: 'POST /pillars/:pid/purge',
     mayBeMissing: true,
   }),
-  apiCommand('pillar purge-history', {
-    ...PILLAR,
+  defineApiCommand('pillar purge-history', {
+    ...PILLAR_LOOKUP,
     summary: 'permanently erase the values of a pillar’s past versions',
     details:
       'Use this if a secret was stored as a plain value. For a deleted pillar, specify its pid. The command returns once the values are erased from the store, but existing backups still contain them.',
@@ -105,7 +111,7 @@ export const HISTORY = [
     asks: ({ pillar }, pid) => `permanently erase the past values of ${pillar} (${pid})`,
     calls: 'POST /pillars/:pid/purge-history',
   }),
-  apiCommand('pillar deleted', {
+  defineApiCommand('pillar deleted', {
     summary: 'list deleted pillars',
     details: '"pillar restore" brings a deleted pillar back.',
     options: { name: { value: 'NAME', orArgument: true, help: 'only pillars with this name' } },
@@ -120,17 +126,17 @@ export const HISTORY = [
       NAME: 'name',
       DELETED: 'at',
       BY: 'by',
-      VALUE: versionValue,
+      VALUE: formatVersionValue,
     },
   }),
-  apiCommand('retention run', {
+  defineApiCommand('retention run', {
     group: 'show how much history is kept, and remove older versions',
     summary: 'remove old versions now',
     examples: [['retention run --yes', 'without asking']],
     asks: () => 'permanently remove the versions that are past retention',
     calls: 'POST /history/retention',
   }),
-  apiCommand('retention show', {
+  defineApiCommand('retention show', {
     summary: 'show how much history is kept',
     examples: [['retention show', 'versions and days']],
     calls: 'GET /history/retention',
@@ -139,15 +145,15 @@ export const HISTORY = [
 ];
 
 /** Creates the columns for a single table. They remember the previous row, so rows must be ordered oldest first. */
-function createVersionColumns(): Columns<Version> {
+function createVersionColumns(): Columns<PillarVersionResponse> {
   let previousOutline: Value | undefined;
-  const formatValueCell = (version: Version) => {
+  const formatValueCell = (version: PillarVersionResponse) => {
     const text = formatShortValue(version, previousOutline);
     previousOutline = version.outline;
     return text;
   };
-  let previousVersion: Version | undefined;
-  const describeOperation = (version: Version) => {
+  let previousVersion: PillarVersionResponse | undefined;
+  const describeOperation = (version: PillarVersionResponse) => {
     const text =
       version.op === 'move' && previousVersion !== undefined
         ? describeMove(previousVersion, version)
@@ -155,48 +161,54 @@ function createVersionColumns(): Columns<Version> {
     previousVersion = version;
     return text;
   };
-  const getOp = (version: Version) => version.op;
-  const getReason = (version: Version) => textOf(version.reason);
+  const getOp = (version: PillarVersionResponse) => version.op;
+  const getReason = (version: PillarVersionResponse) => formatValue(version.reason);
   return {
     CLOCK: { right: 'clock' },
     AT: 'at',
     BY: 'by',
     WHAT: { of: describeOperation, piped: getOp, csv: getOp },
     NAME: 'name',
-    VALUE: { of: formatValueCell, csv: versionValue },
+    VALUE: { of: formatValueCell, csv: formatVersionValue },
     REASON: { of: formatReasonWithEmergency, piped: getReason, csv: getReason },
   };
 }
 
-function describeMove(from: Version, to: Version): string {
+function describeMove(from: PillarVersionResponse, to: PillarVersionResponse): string {
   return from.pillarenv === to.pillarenv
-    ? `rename from ${visibleName(from.name)}`
-    : `move from ${nameScope(from.pillarenv)}`;
+    ? `rename from ${escapeName(from.name)}`
+    : `move from ${formatScopeName(from.pillarenv)}`;
 }
 
-function formatReasonWithEmergency({ reason, emergency }: Version): string {
-  return emergency === undefined ? textOf(reason) : `emergency ${emergency}: ${textOf(reason)}`;
+function formatReasonWithEmergency({ reason, emergency }: PillarVersionResponse): string {
+  return emergency === undefined ? formatValue(reason) : `emergency ${emergency}: ${formatValue(reason)}`;
 }
 
 /** Truncates a long outline, dropping unchanged fields first so that each row shows what changed. */
-function formatShortValue(version: Version, previous: Value | undefined): string {
+function formatShortValue(version: PillarVersionResponse, previous: Value | undefined): string {
   const { outline } = version;
-  const fullText = versionValue(version);
+  const fullText = formatVersionValue(version);
   if (outline === undefined || fullText.length <= OUTLINE_WIDTH) return fullText;
-  if (!isMapping(outline) || isMarker(outline) || !isMapping(previous)) return clip(fullText, OUTLINE_WIDTH);
-  const previousTexts = new Map(entriesOf(previous).map(([key, member]) => [key, orderedText(member)]));
-  const members = entriesOf(outline);
-  const changed = members.filter(([key, member]) => previousTexts.get(key) !== orderedText(member));
-  if (changed.length === 0 || changed.length === members.length) return clip(fullText, OUTLINE_WIDTH);
-  return clip(`${valueText({ ...version, outline: objectOf(changed) }).slice(0, -1)}, …}`, OUTLINE_WIDTH);
+  if (!isMapping(outline) || isMarker(outline) || !isMapping(previous))
+    return clipToWidth(fullText, OUTLINE_WIDTH);
+  const previousTexts = new Map(
+    orderedEntries(previous).map(([key, member]) => [key, stringifyOrdered(member)]),
+  );
+  const members = orderedEntries(outline);
+  const changed = members.filter(([key, member]) => previousTexts.get(key) !== stringifyOrdered(member));
+  if (changed.length === 0 || changed.length === members.length) return clipToWidth(fullText, OUTLINE_WIDTH);
+  return clipToWidth(
+    `${formatPillarValue({ ...version, outline: toOrderedObject(changed) }).slice(0, -1)}, …}`,
+    OUTLINE_WIDTH,
+  );
 }
 
-export function versionValue(version: Version): string {
-  return version.purged ? '(purged)' : valueText(version);
+export function formatVersionValue(version: PillarVersionResponse): string {
+  return version.purged ? '(purged)' : formatPillarValue(version);
 }
 
 /** Formats the response of `GET /pillars/:pid/diff` for display. */
-export function diffLines(diff: Diff): string[] {
+export function formatDiffLines(diff: PillarDiff): string[] {
   const { from: before, to: after, value_changed, changes, changes_more } = diff;
   if (before.clock === after.clock)
     return [`+++ ${formatVersion(after)}`, 'no other version to compare with'];
@@ -206,7 +218,7 @@ export function diffLines(diff: Diff): string[] {
     `+++ ${formatVersion(after)}`,
     ...(before.pillarenv === after.pillarenv
       ? []
-      : [`moved from ${targetText(before)} to ${targetText(after)}`]),
+      : [`moved from ${formatTarget(before)} to ${formatTarget(after)}`]),
     ...(Boolean(before.hidden) === Boolean(after.hidden) || value_changed === null || after.op === 'delete'
       ? []
       : [after.hidden ? 'it became hidden' : 'it became visible']),
@@ -218,10 +230,10 @@ export function diffLines(diff: Diff): string[] {
 }
 
 /** Sums up a diff that lists no changes. `value_changed` is also true for a secret that was only encrypted again. */
-function describeEmptyDiff({ from, to, value_changed, changes_more }: Diff): string {
+function describeEmptyDiff({ from, to, value_changed, changes_more }: PillarDiff): string {
   if (value_changed === null) return 'a value was purged';
   if (changes_more) return 'the value has changed';
-  const isWholeSecret = ({ is_secret, hidden }: Diff['to']) => is_secret && hidden === undefined;
+  const isWholeSecret = ({ is_secret, hidden }: PillarDiff['to']) => is_secret && hidden === undefined;
   // Equal outlines have equal values, because a secret field gets a new ID whenever it is set.
   if (!value_changed || !(isWholeSecret(from) || isWholeSecret(to))) return 'the same value';
   if (!isWholeSecret(to)) return "it is no longer encrypted as a whole, so the values can't be compared";
@@ -229,20 +241,26 @@ function describeEmptyDiff({ from, to, value_changed, changes_more }: Diff): str
   return "the secret may have been replaced; encrypted values can't be compared";
 }
 
-function formatVersion({ clock, at, by, op, name }: Diff['to']): string {
-  return `${name}  clock ${clock}  ${at}  ${op} by ${textOf(by)}`;
+function formatVersion({ clock, at, by, op, name }: PillarDiff['to']): string {
+  return `${name}  clock ${clock}  ${at}  ${op} by ${formatValue(by)}`;
 }
 
-function formatChangeLines({ path, before, after }: Diff['changes'][number], hasMarkers: boolean): string[] {
+function formatChangeLines(
+  { path, before, after }: PillarDiff['changes'][number],
+  hasMarkers: boolean,
+): string[] {
   const normalizeSide = (side: Value | undefined) =>
-    side === undefined || hasMarkers ? side : outlineOf(side);
-  const { inline, lines, note } = viewChange({ before: normalizeSide(before), after: normalizeSide(after) });
-  const prefix = path === '' ? '' : `${visibleName(path)}: `;
+    side === undefined || hasMarkers ? side : valueToOutline(side);
+  const { inline, lines, note } = buildChangeView({
+    before: normalizeSide(before),
+    after: normalizeSide(after),
+  });
+  const prefix = path === '' ? '' : `${escapeName(path)}: `;
   const noteLines = note === undefined ? [] : [`~ ${prefix}${note}`];
   if (inline === undefined)
     return [
-      ...(noteLines.length > 0 || path === '' ? noteLines : [`~ ${visibleName(path)}`]),
-      ...lines.map(detailText),
+      ...(noteLines.length > 0 || path === '' ? noteLines : [`~ ${escapeName(path)}`]),
+      ...lines.map(formatDiffLine),
     ];
   const formatLine = (sign: string, text: string | undefined) =>
     text === undefined ? [] : [`${sign} ${prefix}${text}`];

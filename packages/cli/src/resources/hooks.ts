@@ -1,13 +1,20 @@
-import type { Answer, Api, Item } from '@colonnade/api-client';
+import type { Api, OperationResponse, ResponseItem } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
-import { apiCommand } from '../api-command.ts';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, type Field, LIMIT_OPTION, show, showList, textOf } from '../terminal/answers.ts';
+import {
+  formatValue,
+  getAllFields,
+  LIMIT_OPTION,
+  type OutputField,
+  showList,
+  showResult,
+} from '../terminal/answers.ts';
 
-type HookFolder = Item<'GET /hooks'>;
-type HookRun = Answer<'POST /hooks/:event/run'>;
+type HookFolder = ResponseItem<'GET /hooks'>;
+type HookRun = OperationResponse<'POST /hooks/:event/run'>;
 
 const args = { event: { help: 'name of the folder, such as node-post-acceptance' } } as const;
 const options = {
@@ -20,8 +27,8 @@ const options = {
   minion: { value: 'ID', help: 'fill in this minion’s variables' },
 } as const;
 
-export const HOOKS = [
-  apiCommand('hooks history', {
+export const HOOK_COMMANDS = [
+  defineApiCommand('hooks history', {
     group: 'list and test the scripts that run when something changes',
     summary: 'list hook runs, newest first',
     options: { event: { value: 'NAME', orArgument: true, help: 'only runs for this event' } },
@@ -59,7 +66,11 @@ export const HOOKS = [
     ],
     async run(session, input) {
       if (input.args.event !== undefined)
-        return await show(session, await fetchHookFolder(session.api(), input.args.event), getFolderFields);
+        return await showResult(
+          session,
+          await fetchHookFolder(session.api(), input.args.event),
+          getFolderFields,
+        );
       await showList(
         session,
         'GET /hooks',
@@ -67,9 +78,9 @@ export const HOOKS = [
         {
           EVENT: 'event',
           [session.isForPerson ? 'CAN VETO' : 'CAN STOP IT']: ({ veto }) => (veto ? 'yes' : 'no'),
-          HOOKS: ({ fault, hooks }) => textOf(fault ?? getNames(hooks)),
+          HOOKS: ({ fault, hooks }) => formatValue(fault ?? getNames(hooks)),
           IGNORED: ({ ignored }) =>
-            textOf(session.isForPerson ? describeUnexpectedFiles(ignored) : getNames(ignored)),
+            formatValue(session.isForPerson ? describeUnexpectedFiles(ignored) : getNames(ignored)),
         },
       );
     },
@@ -94,7 +105,7 @@ export const HOOKS = [
     calls: ['POST /hooks/:event/run'],
     async run(session, input) {
       const run = await requestRun(session, input, {});
-      await show(session, run, getRunFields);
+      await showResult(session, run, getRunFields);
       return run.status === 'error' ? EXIT.differs : EXIT.ok;
     },
   }),
@@ -113,7 +124,7 @@ export const HOOKS = [
       ],
     ],
     async run(session, input) {
-      await show(session, await requestRun(session, input, { dry_run: true }), getDryRunFields);
+      await showResult(session, await requestRun(session, input, { dry_run: true }), getDryRunFields);
     },
   }),
 ];
@@ -151,52 +162,60 @@ function describeUnexpectedFiles(ignored: HookFolder['ignored']): string[] {
 }
 
 /** Older versions of pillar-api send neither `not_run` nor `message`. */
-function formatResults({ results, not_run = [], fault }: Item<'GET /hooks/runs'>): string {
+function formatResults({ results, not_run = [], fault }: ResponseItem<'GET /hooks/runs'>): string {
   const resultTexts = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
     const slowSuffix = slow ? `, slow: ${duration_ms} ms` : '';
     if (status === 'ok') return `${hook}${slowSuffix}`;
     const lastLine = message.slice(message.lastIndexOf('\n') + 1);
-    const explanation = [status, textOf(reason), ...(lastLine === '' ? [] : [lastLine])].join(': ');
+    const explanation = [status, formatValue(reason), ...(lastLine === '' ? [] : [lastLine])].join(': ');
     return `${hook}${slowSuffix} (${explanation})`;
   });
   const skipped = not_run.map((hook) => `${hook} (not run)`);
-  return textOf([...resultTexts, ...skipped, ...(fault === undefined ? [] : [fault])]);
+  return formatValue([...resultTexts, ...skipped, ...(fault === undefined ? [] : [fault])]);
 }
 
-function getFolderFields({ event, when, veto, parameters, hooks, ignored, fault }: HookFolder): Field[] {
+function getFolderFields({
+  event,
+  when,
+  veto,
+  parameters,
+  hooks,
+  ignored,
+  fault,
+}: HookFolder): OutputField[] {
   return [
     ['event', event],
     ['run', when],
     ['can stop it', veto ? 'yes' : 'no'],
     ...getFaultFields(fault),
-    ...hooks.map(({ name, warn_ms, kill_ms, faults, fault: reason }): Field => {
+    ...hooks.map(({ name, warn_ms, kill_ms, faults, fault: reason }): OutputField => {
       const times = `warning after ${warn_ms} ms, killed after ${kill_ms} ms`;
       return [`hook ${name}`, [times, ...faults, ...(reason === undefined ? [] : [reason])].join('; ')];
     }),
-    ...ignored.map(({ name, why }): Field => [`ignored ${name}`, why]),
-    ...parameters.map(({ name, meaning }): Field => [name, meaning]),
+    ...ignored.map(({ name, why }): OutputField => [`ignored ${name}`, why]),
+    ...parameters.map(({ name, meaning }): OutputField => [name, meaning]),
   ];
 }
 
-function getRunFields({ run, status, results, not_run, fault }: HookRun): Field[] {
+function getRunFields({ run, status, results, not_run, fault }: HookRun): OutputField[] {
   return [
-    ['run', textOf(run)],
-    ['status', textOf(status)],
-    ...results.map(({ hook, status: hookStatus, reason, duration_ms, message }): Field => {
+    ['run', formatValue(run)],
+    ['status', formatValue(status)],
+    ...results.map(({ hook, status: hookStatus, reason, duration_ms, message }): OutputField => {
       const detail = message === '' ? '' : `: ${message}`;
-      return [`hook ${hook}`, `${hookStatus}, ${textOf(reason)}, ${duration_ms} ms${detail}`];
+      return [`hook ${hook}`, `${hookStatus}, ${formatValue(reason)}, ${duration_ms} ms${detail}`];
     }),
-    ['not run', textOf(not_run)],
+    ['not run', formatValue(not_run)],
     ...getFaultFields(fault),
   ];
 }
 
-function getFaultFields(fault: string | undefined): Field[] {
+function getFaultFields(fault: string | undefined): OutputField[] {
   return fault === undefined ? [] : [['fault', fault]];
 }
 
-function getDryRunFields({ folder, not_run, environment }: HookRun): Field[] {
-  return [['folder', textOf(folder)], ['would run', textOf(not_run)], ...allFields(environment)];
+function getDryRunFields({ folder, not_run, environment }: HookRun): OutputField[] {
+  return [['folder', formatValue(folder)], ['would run', formatValue(not_run)], ...getAllFields(environment)];
 }
 
 /**

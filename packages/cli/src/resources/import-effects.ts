@@ -1,14 +1,14 @@
-import type { Answer } from '@colonnade/api-client';
-import { reviewOf } from '@colonnade/api-client/review';
-import { decodeTree, quantity, tolerant, zEffects, zPlanOutcome } from '@colonnade/contracts';
-import { orderedText, type Value } from '@colonnade/value';
-import { outlineOfEffect } from '@colonnade/value/changes';
-import { outlineText, plainOf } from '@colonnade/value/outline';
-import { sectionsText, viewReview } from '../files/plan-view.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { buildReview } from '@colonnade/api-client/review';
+import { decodeTree, formatQuantity, toTolerantSchema, zEffects, zPlanOutcome } from '@colonnade/contracts';
+import { stringifyOrdered, type Value } from '@colonnade/value';
+import { effectSideToOutline } from '@colonnade/value/changes';
+import { formatOutline, outlineToValue } from '@colonnade/value/outline';
+import { formatReviewSections, formatSections } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
 import { showTable } from '../terminal/answers.ts';
 
-type Effects = NonNullable<Answer<'POST /import'>['effects']>;
+type Effects = NonNullable<OperationResponse<'POST /import'>['effects']>;
 type Row = Effects['changes'][number] & { reason?: string };
 
 const MAX_MINIONS_SHOWN = 3;
@@ -17,13 +17,15 @@ const MAX_MINIONS_SHOWN = 3;
 export async function showEffects(
   session: Session,
   rawEffects: Effects,
-  rawOutcome: Answer<'POST /import'>['outcome'],
+  rawOutcome: OperationResponse<'POST /import'>['outcome'],
 ): Promise<void> {
   const { out } = session;
-  const effects = decodeTree(tolerant(zEffects), rawEffects);
-  const outcome = rawOutcome && decodeTree(tolerant(zPlanOutcome), rawOutcome);
+  const effects = decodeTree(toTolerantSchema(zEffects), rawEffects);
+  const outcome = rawOutcome && decodeTree(toTolerantSchema(zPlanOutcome), rawOutcome);
   if (out.isTerminal && !session.csv)
-    for (const line of sectionsText(viewReview(reviewOf({ effects, outcome }), { values: true })))
+    for (const line of formatSections(
+      formatReviewSections(buildReview({ effects, outcome }), { values: true }),
+    ))
       await out.line(line);
   else await showAsTable(session, rawEffects);
   if (effects.affected === 0) out.note('the change affects no existing minion');
@@ -32,7 +34,7 @@ export async function showEffects(
 }
 
 async function showAsTable(session: Session, { affected, changes, broken, more }: Effects): Promise<void> {
-  if (affected > 0) session.out.note(`effects on ${quantity(Number(affected), 'minion')}`);
+  if (affected > 0) session.out.note(`effects on ${formatQuantity(Number(affected), 'minion')}`);
   if (broken.length + changes.length === 0) return;
   await showTable<Row>(session, [...broken, ...changes], {
     PATH: ({ path, env }) => (env === undefined ? path : `${path} (in ${env})`),
@@ -58,8 +60,8 @@ function formatMinions({ minions, count, new_minion }: Row): string {
 
 /** Formats a value as JSON, unless only an outline can express it. */
 function formatSide(side: Value | undefined): string {
-  const outline = outlineOfEffect(side);
+  const outline = effectSideToOutline(side);
   if (outline === undefined) return '';
-  const plain = plainOf(outline);
-  return plain === undefined ? outlineText(outline) : orderedText(plain);
+  const plain = outlineToValue(outline);
+  return plain === undefined ? formatOutline(outline) : stringifyOrdered(plain);
 }

@@ -1,19 +1,19 @@
 import { Readable } from 'node:stream';
-import type { Answer, Query } from '@colonnade/api-client';
+import type { OperationQuery, OperationResponse } from '@colonnade/api-client';
 import { inferReason } from '@colonnade/api-client/legacy-reasons';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
-import { entriesOf, objectOf, orderedText, type Value } from '@colonnade/value';
+import { orderedEntries, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { openSource } from '../host/import-source.ts';
+import { openImportSource } from '../host/import-source.ts';
 import type { ImportSource } from '../host/record-file.ts';
 import type { Session } from '../session.ts';
-import { type Columns, showTableIfAny, textOf } from '../terminal/answers.ts';
+import { type Columns, formatValue, showTableIfAny } from '../terminal/answers.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
 import { showEffects } from './import-effects.ts';
 
-type Report = Answer<'POST /import'>;
+type Report = OperationResponse<'POST /import'>;
 /** A row in the report table, which is either a change or a problem. */
 type Row = Pick<Report['diff'][number], 'line'> &
   Partial<Report['diff'][number] & Report['problems'][number]>;
@@ -75,14 +75,14 @@ export const importCommand = defineCommand({
       throw usageError('standard input can be read only once: --effects needs --dry-run');
     let isWriting = false;
     try {
-      const source = await openSource(session, args.file, options);
+      const source = await openImportSource(session, args.file, options);
       if (source === undefined) return EXIT.refused;
       const replace_secrets = options['replace-secrets'] ? 'true' : undefined;
       return await planAndImport(session, source, { dryRun, yes, isPiped: args.file === '-' }, (query) => {
         session.signal.throwIfAborted();
         isWriting = query.dry_run === undefined;
         const effects = options.effects && !isWriting ? 'true' : undefined;
-        return upload(session, source, { replace_secrets, effects, ...query });
+        return uploadImport(session, source, { replace_secrets, effects, ...query });
       });
     } catch (error) {
       const outcome = isWriting
@@ -98,15 +98,15 @@ async function planAndImport(
   session: Session,
   source: ImportSource,
   { dryRun, yes, isPiped }: Record<'dryRun' | 'yes' | 'isPiped', boolean>,
-  send: (query: Omit<Query<'POST /import'>, 'format'>) => Promise<Report>,
+  send: (query: Omit<OperationQuery<'POST /import'>, 'format'>) => Promise<Report>,
 ): Promise<number> {
   if (!dryRun && isPiped) {
-    await showReport(session, await send({}), source);
+    await showImportReport(session, await send({}), source);
     return EXIT.ok;
   }
   const plan = await send({ dry_run: 'true' });
   const isRefused = !plan.acceptable;
-  if (dryRun || isRefused || !session.json) await showReport(session, plan, source);
+  if (dryRun || isRefused || !session.json) await showImportReport(session, plan, source);
   if (isRefused) return EXIT.refused;
   if (dryRun && !session.json) session.out.note('dry run: nothing was imported');
   if (dryRun) return EXIT.ok;
@@ -118,10 +118,10 @@ async function planAndImport(
 }
 
 /** Sends the records to pillar-api, and shows the progress. */
-export async function upload(
+export async function uploadImport(
   session: Session,
   source: ImportSource,
-  query: Omit<Query<'POST /import'>, 'format'>,
+  query: Omit<OperationQuery<'POST /import'>, 'format'>,
 ): Promise<Report> {
   using progress = createProgress();
   let bytes = 0;
@@ -148,14 +148,15 @@ export async function upload(
     .upload('POST /import', { query: { format: source.format, ...query }, body, headers });
 }
 
-export async function showReport(
+export async function showImportReport(
   session: Session,
   report: Report,
   { describe }: ImportSource,
 ): Promise<void> {
   const { out, json } = session;
   // `outcome` only helps to word the effects for people.
-  if (json) return await out.json(objectOf(entriesOf(report).filter(([name]) => name !== 'outcome')));
+  if (json)
+    return await out.json(toOrderedObject(orderedEntries(report).filter(([name]) => name !== 'outcome')));
   const { problems } = report;
   const nonzeroCounts = Object.entries(report.counts).flatMap(([kind, count]) =>
     count !== undefined && count.created + count.updated + count.unchanged > 0
@@ -170,10 +171,12 @@ export async function showReport(
     ...(describe === undefined
       ? { LINE: { right: 'line' } }
       : { RECORD: ({ line }: Row) => describe(Number(line)) }),
-    WHAT: ({ op, code }) => textOf(op ?? code),
-    KIND: ({ kind, field }) => textOf(kind ?? field),
+    WHAT: ({ op, code }) => formatValue(op ?? code),
+    KIND: ({ kind, field }) => formatValue(kind ?? field),
     KEY: ({ key, detail }) =>
-      textOf((session.isForPerson ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail),
+      formatValue(
+        (session.isForPerson ? key?.replace(/^(collection:[^;]+);user:\S+/u, '$1') : key) ?? detail,
+      ),
     BEFORE: ({ before }) => formatJsonCell(before),
     AFTER: ({ after, holds }) => (holds === undefined ? formatJsonCell(after) : `secret: ${holds}`),
   };
@@ -202,5 +205,5 @@ function lacksKind({ field, reason, detail }: Report['problems'][number]): boole
 }
 
 function formatJsonCell(value: Value | undefined): string {
-  return value === undefined ? '' : orderedText(value);
+  return value === undefined ? '' : stringifyOrdered(value);
 }

@@ -1,26 +1,26 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Answer } from '@colonnade/api-client';
-import { apiCommand } from '../api-command.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeRewrap } from '../descriptions/access.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, show } from '../terminal/answers.ts';
-import { countOf } from '../terminal/option-values.ts';
+import { getAllFields, showResult } from '../terminal/answers.ts';
+import { parseIntegerOption } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 
 const args = { name: { help: 'key: pillars or identity' } } as const;
 const version = { help: 'version number' } as const;
 const buildVersionBody = (input: { args: { version: string } }) => ({
-  version: BigInt(countOf('version', input.args.version)),
+  version: BigInt(parseIntegerOption('version', input.args.version)),
 });
 
 const RELOAD_KEYS_WARNING =
   'warning: other systems that verify identities, such as OpenBao, may keep accepting the blocked versions. Make them reload their keys, or restart them.';
 
 /** The key commands, listed in the order they are typically used. */
-export const KEYS = [
-  apiCommand('key list', {
+export const KEY_COMMANDS = [
+  defineApiCommand('key list', {
     group: 'rotate the keys that encrypt secrets and sign identities',
     summary: 'list the keys of crypto-kms and their versions',
     details:
@@ -51,7 +51,7 @@ export const KEYS = [
       ERASURE: 'erased_after',
     },
   }),
-  apiCommand('key rotate', {
+  defineApiCommand('key rotate', {
     summary: 'create the next version of a key',
     details:
       'The new version takes effect after a minute, once every replica has it. Existing secrets stay readable and are rewrapped in the background. Existing tokens stay valid until they expire. Back up the crypto-kms state folder afterward.',
@@ -86,11 +86,11 @@ export const KEYS = [
           `The rewrap can start once ${rewrap.pending.kid} is active, at ${rewrap.pending.active_from}.`,
         );
       if (wait && !status) rewrap = await waitForRewrap(session, name, rewrap);
-      await show(session, rewrap, getRewrapFields, describeRewrap);
+      await showResult(session, rewrap, getRewrapFields, describeRewrap);
       return wait && rewrap.state === 'idle' && rewrap.left !== 0n ? EXIT.differs : EXIT.ok;
     },
   }),
-  apiCommand('key min-version', {
+  defineApiCommand('key min-version', {
     summary: 'block older versions of a key, or allow them again',
     details:
       'Fails while any stored secret uses an older version, so run "key rewrap" first. Secrets in older backups and exports cannot be decrypted until you lower the minimum again. For the "identity" key, older tokens are refused within a minute, and their hosts must enroll again.',
@@ -103,12 +103,16 @@ export const KEYS = [
     calls: 'POST /keys/:name/min-version',
     body: buildVersionBody,
     async shows(session, { items }, input) {
-      await show(session, { name: input.args.name, min_version: buildVersionBody(input).version }, allFields);
+      await showResult(
+        session,
+        { name: input.args.name, min_version: buildVersionBody(input).version },
+        getAllFields,
+      );
       if (items.some(({ purpose, opens }) => purpose === 'sign' && !opens))
         session.out.note(RELOAD_KEYS_WARNING);
     },
   }),
-  apiCommand('key destroy', {
+  defineApiCommand('key destroy', {
     summary: 'destroy a version of a key; it is erased a week later',
     details:
       'The version must be below the minimum, and no stored secret may use it. Until it is erased, "key undestroy" can restore it. After that, you need a backup of the keyring to read backups that use this version.',
@@ -119,7 +123,7 @@ export const KEYS = [
     calls: 'POST /keys/:name/destroy',
     body: buildVersionBody,
   }),
-  apiCommand('key undestroy', {
+  defineApiCommand('key undestroy', {
     summary: 'restore a destroyed key version that has not been erased yet',
     details: 'The version stays blocked until you lower the minimum with "key min-version".',
     args: { ...args, version },
@@ -129,7 +133,7 @@ export const KEYS = [
   }),
 ];
 
-type Rewrap = Answer<'GET /keys/:name/rewrap'>;
+type Rewrap = OperationResponse<'GET /keys/:name/rewrap'>;
 
 const POLL_INTERVAL_MS = 1000;
 
@@ -145,5 +149,5 @@ async function waitForRewrap(session: Session, name: string, initial: Rewrap): P
 }
 
 function getRewrapFields({ run, pending: _, ...rest }: Rewrap) {
-  return allFields({ ...rest, ...run, kid: rest.kid });
+  return getAllFields({ ...rest, ...run, kid: rest.kid });
 }

@@ -1,13 +1,18 @@
-import type { Answer } from '@colonnade/api-client';
-import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { defineApiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeMaster } from '../descriptions/estate.ts';
-import { checkFolder, ENROL_OPTIONS, enrolBody, saveCredentials } from '../host/token-files.ts';
-import { allFields, show } from '../terminal/answers.ts';
-import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
-import { secondsIfGiven } from '../terminal/option-values.ts';
-import { ageText } from '../terminal/times.ts';
-import { tellWritten } from '../terminal/written.ts';
+import {
+  assertCanCreateFiles,
+  buildEnrollBody,
+  ENROLL_OPTIONS,
+  saveCredentials,
+} from '../host/token-files.ts';
+import { getAllFields, showResult } from '../terminal/answers.ts';
+import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
+import { parseOptionalSeconds } from '../terminal/option-values.ts';
+import { formatAge } from '../terminal/times.ts';
+import { printWriteSummary } from '../terminal/written.ts';
 
 const args = { id: { help: 'logical master' } } as const;
 const options = {
@@ -35,7 +40,7 @@ const LIFETIME_OPTION = {
   },
 } as const;
 
-export const MASTERS = [
+export const MASTER_COMMANDS = [
   defineCommand({
     path: 'master create',
     group: 'register Salt masters and write out the Salt module',
@@ -59,10 +64,10 @@ export const MASTERS = [
         envs: [...env],
         on_unknown_minion: otherOptions['on-unknown-minion'],
         serve: otherOptions.serve,
-        token_lifetime_s: secondsIfGiven('token-lifetime', otherOptions['token-lifetime']),
+        token_lifetime_s: parseOptionalSeconds('token-lifetime', otherOptions['token-lifetime']),
       };
       const api = session.api();
-      if (save !== undefined) await checkFolder(save, ['token', 'redis-password', 'users.acl']);
+      if (save !== undefined) await assertCanCreateFiles(save, ['token', 'redis-password', 'users.acl']);
       const created = await api.call('POST /masters', { body });
       const { token, bridge, ...master } = created;
       const { redis_user: user, redis_password } = bridge;
@@ -76,24 +81,24 @@ export const MASTERS = [
           'users.acl': `user ${user} ${rules}`,
         });
       }
-      if (await tellWritten(session, master, formatCredentialLines(created, save))) return;
+      if (await printWriteSummary(session, master, formatCredentialLines(created, save))) return;
       if (save !== undefined) {
         session.out.note(`token, redis-password and users.acl are in the folder ${save}`);
-        return await show(session, { ...master, redis_user: user, ...bridgeKeyField }, allFields);
+        return await showResult(session, { ...master, redis_user: user, ...bridgeKeyField }, getAllFields);
       }
       session.out.note('the token and the password are shown only once: save them now');
-      await show(session, created, () => [
-        ...allFields(master),
+      await showResult(session, created, () => [
+        ...getAllFields(master),
         ['token', token.token],
         ['token_expires_at', token.expires_at],
         ['redis_user', user],
         ['redis_password', redis_password],
         ['redis_acl', `ACL SETUSER ${user} ${rules}`],
-        ...allFields(bridgeKeyField),
+        ...getAllFields(bridgeKeyField),
       ]);
     },
   }),
-  apiCommand('master delete', {
+  defineApiCommand('master delete', {
     summary: 'delete a master that has no minions, and revoke its tokens',
     details: 'The master’s Redis user is not deleted; remove it with ACL DELUSER.',
     args,
@@ -101,27 +106,27 @@ export const MASTERS = [
     asks: ({ id }) => `delete master ${id}`,
     calls: 'DELETE /masters/:id',
   }),
-  apiCommand('master enrol', {
+  defineApiCommand('master enrol', {
     summary: 'create a one-time token that a master’s host exchanges for an identity',
     details:
       'Copy the token to the host, where the colonnade_identity engine exchanges it. To revoke the identity, pass its ID to "master token delete".',
     args,
-    options: ENROL_OPTIONS,
+    options: ENROLL_OPTIONS,
     examples: [['master enrol salt-east --save enrol', 'save the token to a file']],
     calls: 'POST /masters/:id/enrolments',
-    body: enrolBody,
+    body: buildEnrollBody,
     makesToken: true,
   }),
-  apiCommand('master get', {
+  defineApiCommand('master get', {
     summary: 'show a master and its token IDs',
     details: 'On a terminal or with --json, it also shows the kind, expiry and last use of each token.',
     args,
     examples: [['master get salt-east', 'one master']],
     calls: 'GET /masters/:id',
-    fields: ({ credentials: _, ...master }) => allFields(master),
+    fields: ({ credentials: _, ...master }) => getAllFields(master),
     describe: describeMaster,
   }),
-  apiCommand('master list', {
+  defineApiCommand('master list', {
     summary: 'list Salt masters',
     examples: [['master list', 'all of them']],
     calls: 'GET /masters',
@@ -153,7 +158,7 @@ export const MASTERS = [
         { params: { id }, etag: otherOptions['if-match'] },
         async (before) => {
           const envs = env.length > 0 || otherOptions['clear-envs'] ? [...env] : before.envs;
-          const effect = listChange([id, 'environments'], before.envs, envs);
+          const effect = describeListChange([id, 'environments'], before.envs, envs);
           await confirmLoss(session.out, effect, yes);
           return {
             serve: otherOptions.serve,
@@ -163,7 +168,7 @@ export const MASTERS = [
         },
       ),
   }),
-  apiCommand('master token create', {
+  defineApiCommand('master token create', {
     group: 'create and revoke the tokens of a master',
     summary: 'create another token for a master',
     details: 'The token is shown only once. Earlier tokens stay valid until they expire or are deleted.',
@@ -172,11 +177,11 @@ export const MASTERS = [
     examples: [['master token create salt-east --save renewed', 'save the token to a file']],
     calls: 'POST /masters/:id/tokens',
     body: (input) => ({
-      token_lifetime_s: secondsIfGiven('token-lifetime', input.options['token-lifetime']),
+      token_lifetime_s: parseOptionalSeconds('token-lifetime', input.options['token-lifetime']),
     }),
     makesToken: true,
   }),
-  apiCommand('master token delete', {
+  defineApiCommand('master token delete', {
     summary: 'revoke one token of a master',
     args: { ...args, jti: { help: 'token ID, as shown by "master get"' } },
     examples: [
@@ -190,12 +195,12 @@ export const MASTERS = [
 
 /** Tells a person what the new master's configuration needs. */
 function formatCredentialLines(
-  { token, bridge }: Answer<'POST /masters'>,
+  { token, bridge }: OperationResponse<'POST /masters'>,
   folder: string | undefined,
 ): string[] {
   const { redis_user: user, redis_password: password, redis_acl_rules: rules, bridge_key: key } = bridge;
   const settings = [`  redis_user      ${user}`, ...(key === undefined ? [] : [`  bridge_key      ${key}`])];
-  const expiry = `The token expires ${ageText(token.expires_at)}.`;
+  const expiry = `The token expires ${formatAge(token.expires_at)}.`;
   if (folder !== undefined)
     return [
       `Its token, redis-password and users.acl are in the folder ${folder}.`,

@@ -1,17 +1,17 @@
-import type { Answer, Item } from '@colonnade/api-client';
-import { ColonnadeError, matchesGlob, plural, quantity } from '@colonnade/contracts';
-import { closest } from '@colonnade/contracts/closest';
-import { conditionOn, readModifyWrite } from '../api-command.ts';
+import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
+import { ColonnadeError, formatQuantity, matchesGlob, pluralize } from '@colonnade/contracts';
+import { findClosestName } from '@colonnade/contracts/closest';
+import { buildConditionalHeaders, readModifyWrite } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { showTableIfAny, textOf } from '../terminal/answers.ts';
+import { formatValue, showTableIfAny } from '../terminal/answers.ts';
 import { readTextFile } from '../terminal/input.ts';
-import { confirmLoss, LOSS_OPTION, listChange } from '../terminal/losses.ts';
+import { confirmLoss, describeListChange, LOSS_OPTION } from '../terminal/losses.ts';
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirmEffect } from '../terminal/prompt.ts';
-import { withinRate } from '../within-rate.ts';
-import { type Model, readGrants, readModel } from './minion-model.ts';
+import { retryIfRateLimited } from '../within-rate.ts';
+import { type ModelMinion, readGrantedPillars, readModelMinion } from './minion-model.ts';
 import { liftStops } from './minion-stops.ts';
 
 const ARGS = {
@@ -48,7 +48,7 @@ type Target = {
 };
 type MembershipChange = Pick<Target, 'master' | 'id' | 'etag'> & { before: string[]; after: string[] };
 
-export const MEMBERSHIPS = [
+export const MEMBERSHIP_COMMANDS = [
   defineCommand({
     path: 'minion add',
     summary: 'add minions to collections',
@@ -106,10 +106,14 @@ function changeMemberships(session: Session, input: MembershipInput, action: Act
       if (action === 'remove' && unjoinedCollection !== undefined)
         throw new ColonnadeError(
           'not_found',
-          `${id} was never added to ${unjoinedCollection}; it was added to: ${textOf(before)}`,
+          `${id} was never added to ${unjoinedCollection}; it was added to: ${formatValue(before)}`,
         );
       const collections = applyAction(action, before, options.collection);
-      await confirmLoss(session.out, listChange([id, 'collections'], before, collections), options.yes);
+      await confirmLoss(
+        session.out,
+        describeListChange([id, 'collections'], before, collections),
+        options.yes,
+      );
       return { collections };
     },
   );
@@ -124,7 +128,7 @@ async function changeMany(
   const { collection, like, 'dry-run': dryRun, yes } = options;
   for (const id of collection) await session.api().call('GET /collections/:id', { params: { id } });
   if (like !== undefined && isGlob(args.master)) throw usageError('--like needs one master, not a glob');
-  const model = like === undefined ? undefined : await readModel(session.api(), args.master, like);
+  const model = like === undefined ? undefined : await readModelMinion(session.api(), args.master, like);
   for (const warning of model?.warnings ?? []) out.note(`warning: ${warning}`);
   const minions: Target[] = await (model && !isPattern(args) ? readTargets : selectMinions)(session, args);
   const liftingCollections = model && (await findLiftingCollections(session, model, minions, collection));
@@ -142,14 +146,14 @@ async function changeMany(
   );
   if (!json)
     await showTableIfAny(session, changes, { MASTER: 'master', ID: 'id', BEFORE: 'before', AFTER: 'after' });
-  const count = `${changes.length} of ${quantity(minions.length, 'minion')}`;
+  const count = `${changes.length} of ${formatQuantity(minions.length, 'minion')}`;
   if (model) await confirmSecrets(session, changes, dryRun || yes || !model.hasStops);
   if (!dryRun && changes.length > 0) {
     if (action === 'remove')
       await confirmLoss(
         out,
         {
-          text: `${count} ${plural(changes.length, 'loses', 'lose')} ${collection.join(', ')}`,
+          text: `${count} ${pluralize(changes.length, 'loses', 'lose')} ${collection.join(', ')}`,
           isLoss: true,
         },
         yes,
@@ -164,14 +168,14 @@ async function changeMany(
 /** Returns, by minion, the further collections that lift its stops. */
 async function findLiftingCollections(
   session: Session,
-  model: Model,
+  model: ModelMinion,
   minions: readonly Target[],
   added: readonly string[],
 ) {
   const liftingCollections = new Map<string, string[]>();
   for (const minion of minions) {
     const explicitCollections = applyAction('add', [...model.collections, ...minion.collections], added);
-    const { collections, warnings } = await withinRate(session, () =>
+    const { collections, warnings } = await retryIfRateLimited(session, () =>
       liftStops(session.api(), model, minion, explicitCollections),
     );
     for (const warning of new Set(warnings)) session.out.note(`warning: ${warning}`);
@@ -185,7 +189,9 @@ async function confirmSecrets(session: Session, changes: readonly MembershipChan
   const joinedCollections = changes.flatMap(({ before, after }) =>
     after.filter((id) => !before.includes(id)),
   );
-  const { secrets } = await withinRate(session, () => readGrants(session.api(), joinedCollections));
+  const { secrets } = await retryIfRateLimited(session, () =>
+    readGrantedPillars(session.api(), joinedCollections),
+  );
   if (secrets.length === 0) return;
   const text = `The new collections grant these secrets: ${secrets.join(', ')}`;
   if (isConfirmed || !canAsk()) session.out.note(text);
@@ -211,7 +217,7 @@ async function readTargets(
 async function selectMinions(
   session: Session,
   { master, id: ids }: MembershipInput['args'],
-): Promise<Item<'GET /minions'>[]> {
+): Promise<ResponseItem<'GET /minions'>[]> {
   const lines = ids.includes('-')
     ? (await readTextFile('-')).split(/[\r\n]+/u).map((line) => line.trim())
     : [];
@@ -228,7 +234,7 @@ async function selectMinions(
   const selectedIds = patterns.flatMap((pattern) => {
     const matches = byId.has(pattern) ? [pattern] : knownIds.filter((id) => matchesGlob(pattern, id));
     if (matches.length > 0) return matches;
-    const suggestion = closest(pattern, knownIds);
+    const suggestion = findClosestName(pattern, knownIds);
     const reason = `no minion of ${master} matches ${pattern}, so nothing was changed`;
     throw suggestion === undefined
       ? new ColonnadeError('not_found', reason)
@@ -248,10 +254,12 @@ async function writeAll(
     );
   using progress = createProgress();
   for (const [index, change] of changes.entries()) {
-    progress.say(`${index} of ${quantity(changes.length, 'minion')} changed`);
+    progress.say(`${index} of ${formatQuantity(changes.length, 'minion')} changed`);
     const { etag, warnings = [] } = await writeChange(session, change).catch((error) => {
       if (changes.length > 1)
-        session.out.note(`stopped at ${change.id}, after ${index} of ${quantity(changes.length, 'minion')}`);
+        session.out.note(
+          `stopped at ${change.id}, after ${index} of ${formatQuantity(changes.length, 'minion')}`,
+        );
       throw error;
     });
     if (!isCopy) for (const warning of warnings) session.out.note(`warning: ${warning}`);
@@ -276,7 +284,9 @@ async function previewSample(session: Session, changes: readonly MembershipChang
   try {
     for (const { master, id, after: collections } of orderedChanges.slice(0, MAX_CHECKED)) {
       const body = { master, minion_id: id, collections, with_rules: true, values: 'omit' } as const;
-      const preview = await withinRate(session, () => session.api().call('POST /explain/preview', { body }));
+      const preview = await retryIfRateLimited(session, () =>
+        session.api().call('POST /explain/preview', { body }),
+      );
       for (const warning of preview.warnings ?? [])
         minionsByWarning.set(warning, [...(minionsByWarning.get(warning) ?? []), id]);
       checkedCount += 1;
@@ -288,18 +298,18 @@ async function previewSample(session: Session, changes: readonly MembershipChang
   for (const [warning, [id, ...others]] of minionsByWarning)
     session.out.note(`warning: ${id}${others.length > 0 ? ` and ${others.length} more` : ''}: ${warning}`);
   if (checkedCount < changes.length)
-    session.out.note(`checked ${checkedCount} of ${quantity(changes.length, 'minion')}: ${reason}`);
+    session.out.note(`checked ${checkedCount} of ${formatQuantity(changes.length, 'minion')}: ${reason}`);
 }
 
 function writeChange(
   session: Session,
   change: MembershipChange,
-): Promise<Answer<'PUT /masters/:master/minions/:id'>> {
-  return withinRate(session, () =>
+): Promise<OperationResponse<'PUT /masters/:master/minions/:id'>> {
+  return retryIfRateLimited(session, () =>
     session.api().call('PUT /masters/:master/minions/:id', {
       params: { master: change.master, id: change.id },
       body: { collections: change.after },
-      headers: conditionOn(change.etag),
+      headers: buildConditionalHeaders(change.etag),
     }),
   );
 }

@@ -1,14 +1,14 @@
-import type { Item } from '@colonnade/api-client';
-import { ColonnadeError, type ErrorCode, quantity } from '@colonnade/contracts';
-import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
+import type { ResponseItem } from '@colonnade/api-client';
+import { ColonnadeError, type ErrorCode, formatQuantity } from '@colonnade/contracts';
+import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand, type Options } from '../command.ts';
-import { EXIT, exitCodeOf, usageError } from '../errors.ts';
+import { EXIT, getExitCode, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, show, showTableIfAny } from '../terminal/answers.ts';
-import { spanOf } from '../terminal/option-values.ts';
+import { getAllFields, showResult, showTableIfAny } from '../terminal/answers.ts';
+import { parseSpanSeconds } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { withinRate } from '../within-rate.ts';
+import { retryIfRateLimited } from '../within-rate.ts';
 import { checkEmptyList } from './minion-selection.ts';
 
 const GET = 'GET /masters/:master/minions/:id';
@@ -38,12 +38,12 @@ const PER_MINION_ERROR_CODES: readonly ErrorCode[] = [
   'unprocessable',
 ];
 
-type Minion = Item<'GET /minions'>;
+type Minion = ResponseItem<'GET /minions'>;
 type DeleteOptions = Options<typeof OPTIONS>;
 /** `isGone` means that the key has been gone for the whole span. */
 type Step = { minion: Minion; isGone: boolean; action: 'delete' | 'keep'; reason: string };
 
-export const MINION_DELETE = [
+export const MINION_DELETE_COMMANDS = [
   defineCommand({
     path: 'minion delete',
     group: 'register minions, and put them into collections',
@@ -83,8 +83,8 @@ async function deleteNamed(
   const api = session.api();
   await confirm(`delete minion ${params.id}`, options.yes);
   const etag = options['if-match'] ?? (await api.call(GET, { params })).etag;
-  await api.call(DELETE, { params, headers: conditionOn(etag) });
-  await show(session, { id: params.id }, allFields);
+  await api.call(DELETE, { params, headers: buildConditionalHeaders(etag) });
+  await showResult(session, { id: params.id }, getAllFields);
 }
 
 async function deleteUnseen(
@@ -108,7 +108,10 @@ async function deleteUnseen(
   const code = dryRun ? EXIT.ok : await deleteAll(session, deletions);
   const count = deletions.filter(({ action }) => action === 'delete').length;
   if (json) await out.json({ dry_run: dryRun, items: steps.map(toStepRow) });
-  else out.note(`${count} of ${quantity(steps.length, 'minion')} ${dryRun ? 'would be deleted' : 'deleted'}`);
+  else
+    out.note(
+      `${count} of ${formatQuantity(steps.length, 'minion')} ${dryRun ? 'would be deleted' : 'deleted'}`,
+    );
   return code;
 }
 
@@ -120,7 +123,7 @@ async function planDeletions(
   { gone: onlyGone, yes }: DeleteOptions,
 ): Promise<Step[]> {
   const api = session.api();
-  const query = { master, unseen_s: spanOf('unseen', span) };
+  const query = { master, unseen_s: parseSpanSeconds('unseen', span) };
   const goneMinions = await api.readAll('GET /minions', { ...query, gone_s: query.unseen_s });
   const minions = onlyGone ? goneMinions : await api.readAll('GET /minions', query);
   if (minions.length === 0) {
@@ -145,7 +148,7 @@ function describeDeletion(deletions: readonly Step[], span: string): string {
   const uncertainCount = deletions.filter(({ isGone }) => !isGone).length;
   const including =
     uncertainCount === 0 ? '' : `, including ${uncertainCount} whose Salt key has not been gone for ${span}`;
-  return `delete ${quantity(deletions.length, 'minion with its', 'minions with their')} generated values${including}`;
+  return `delete ${formatQuantity(deletions.length, 'minion with its', 'minions with their')} generated values${including}`;
 }
 
 /**
@@ -155,7 +158,7 @@ function describeDeletion(deletions: readonly Step[], span: string): string {
 async function deleteAll(session: Session, deletions: readonly Step[]): Promise<number> {
   let code: number = EXIT.ok;
   for (const [index, step] of deletions.entries()) {
-    const count = `${index} of ${quantity(deletions.length, 'minion')}`;
+    const count = `${index} of ${formatQuantity(deletions.length, 'minion')}`;
     try {
       // The progress line must be cleared before a refusal is printed.
       using progress = createProgress();
@@ -168,7 +171,7 @@ async function deleteAll(session: Session, deletions: readonly Step[]): Promise<
       }
       Object.assign(step, { action: 'keep', reason: error.message });
       session.out.note(`kept ${formatMinion(step.minion)}: ${error.message}`);
-      code = exitCodeOf(error);
+      code = getExitCode(error);
     }
   }
   return code;
@@ -177,7 +180,7 @@ async function deleteAll(session: Session, deletions: readonly Step[]): Promise<
 /** A host can come back while the user reads the list, which doesn't change its ETag. */
 async function deleteIfUnchanged(session: Session, minion: Minion): Promise<void> {
   const params = { master: minion.master, id: minion.id };
-  const latest = await withinRate(session, () => session.api().tryCall(GET, { params }));
+  const latest = await retryIfRateLimited(session, () => session.api().tryCall(GET, { params }));
   if (latest === undefined) return;
   const evidence = ['unseen_since', 'key_gone_since', 'master_silent_since'] as const;
   if (evidence.some((field) => latest[field] !== minion[field]))
@@ -185,7 +188,9 @@ async function deleteIfUnchanged(session: Session, minion: Minion): Promise<void
       'conflict',
       'its last request, its key or its master has changed since it was listed',
     );
-  await withinRate(session, () => session.api().call(DELETE, { params, headers: conditionOn(minion.etag) }));
+  await retryIfRateLimited(session, () =>
+    session.api().call(DELETE, { params, headers: buildConditionalHeaders(minion.etag) }),
+  );
 }
 
 const formatMinion = ({ master, id }: Minion): string => `${master}/${id}`;

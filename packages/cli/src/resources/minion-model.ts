@@ -1,4 +1,4 @@
-import type { Answer, Api } from '@colonnade/api-client';
+import type { Api, OperationResponse } from '@colonnade/api-client';
 import {
   ColonnadeError,
   collectionEnv,
@@ -7,17 +7,22 @@ import {
   minionEnv,
   STOPS_MARKER,
 } from '@colonnade/contracts';
-import { generatedNameOf, isGeneratedName, markersIn, showPath } from '@colonnade/value/outline';
+import {
+  describeFieldPath,
+  getGeneratedPillarName,
+  isGeneratedName,
+  listMarkers,
+} from '@colonnade/value/outline';
 
-export type Pillar = Answer<'POST /pillars/search'>['items'][number];
-export type Model = Awaited<ReturnType<typeof readModel>>;
+export type Pillar = OperationResponse<'POST /pillars/search'>['items'][number];
+export type ModelMinion = Awaited<ReturnType<typeof readModelMinion>>;
 
 /**
  * Reads the memberships that `minion add --like` copies, with warnings about the ways in which a copy can differ from
  * what the minion needs.
  * @throws ColonnadeError `not_found`
  */
-export async function readModel(api: Api, master: string, id: string) {
+export async function readModelMinion(api: Api, master: string, id: string) {
   const minion = await api.call('GET /masters/:master/minions/:id', { params: { master, id } });
   const { collections, rule_collections: byRule = [] } = minion;
   const collectionsWithRules: string[] = [];
@@ -37,7 +42,7 @@ export async function readModel(api: Api, master: string, id: string) {
     ['these collections are copied even if a minion does not match their rules', collectionsWithRules],
     [
       `these secrets may belong to ${id} alone, which an older export can't tell (export again with restructure=True)`,
-      (await readGrants(api, legacyCollections)).secrets,
+      (await readGrantedPillars(api, legacyCollections)).secrets,
     ],
   ] as const;
   const warnings = caveats.flatMap(([message, subjects]) =>
@@ -58,7 +63,7 @@ async function readHasStops(api: Api, master: string): Promise<boolean> {
 }
 
 /** Reads the pillars of these collections and their ancestors, and the paths of the secrets that their members share. */
-export async function readGrants(api: Api, collections: readonly string[]) {
+export async function readGrantedPillars(api: Api, collections: readonly string[]) {
   const pillars: Pillar[] = [];
   const ids = new Set(collections);
   // The loop also visits the ancestors that it adds. They leave out any that the token can't read.
@@ -78,9 +83,9 @@ async function readScope(api: Api, scope: string, cursor?: string): Promise<Pill
 
 function listSecretPaths({ name, outline, is_secret }: Pillar): string[] {
   if (outline === undefined) return is_secret ? [name] : [];
-  return markersIn(outline)
+  return listMarkers(outline)
     .filter(({ tag, marker }) =>
-      tag === '!generate' ? !generatedNameOf(marker) : /^!(?:sealed|secret)/u.test(tag),
+      tag === '!generate' ? !getGeneratedPillarName(marker) : /^!(?:sealed|secret)/u.test(tag),
     )
-    .map(({ path }) => showPath(path, name));
+    .map(({ path }) => describeFieldPath(path, name));
 }

@@ -1,16 +1,16 @@
 // Scripts take an empty `minion list --state` as proof that a change has arrived, so it must rest on some minions.
-import type { Answer, Query } from '@colonnade/api-client';
-import { ColonnadeError, LIMITS, permissionsOf } from '@colonnade/contracts';
+import type { OperationQuery, OperationResponse } from '@colonnade/api-client';
+import { ColonnadeError, getRolePermissions, LIMITS } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
 type Api = ReturnType<Session['api']>;
-type Selection = Omit<Query<'GET /minions'>, 'limit' | 'cursor'>;
+type Selection = Omit<OperationQuery<'GET /minions'>, 'limit' | 'cursor'>;
 
 export function readMinions(
   api: Api,
   { master, search, ...filter }: Selection,
   { limit, cursor }: { limit: number; cursor: string | undefined },
-): Promise<Answer<'GET /minions'>> {
+): Promise<OperationResponse<'GET /minions'>> {
   const query = { ...filter, limit: String(limit), cursor };
   if (master === undefined || search !== undefined)
     return api.call('GET /minions', { query: { master, search, ...query } });
@@ -49,7 +49,7 @@ async function requireVisible(api: Api, { collection: id }: Selection): Promise<
 }
 
 async function isScoped(api: Api): Promise<boolean> {
-  return !permissionsOf((await api.call('GET /whoami')).roles).has('estate:read');
+  return !getRolePermissions((await api.call('GET /whoami')).roles).has('estate:read');
 }
 
 /** A page can be empty without being the last. */

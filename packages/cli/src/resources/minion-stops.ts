@@ -1,7 +1,7 @@
 // The part of `minion add --like` that deals with the stops of an export.
 import type { Api } from '@colonnade/api-client';
-import { isStopName, STOP } from '@colonnade/contracts';
-import { type Model, type Pillar, readGrants } from './minion-model.ts';
+import { isStopName, STOP_PILLAR } from '@colonnade/contracts';
+import { type ModelMinion, type Pillar, readGrantedPillars } from './minion-model.ts';
 
 /** How the export ends the name of a collection that holds a single host's file. */
 const SINGLE_HOST_SUFFIX = ' (one host)';
@@ -21,7 +21,7 @@ type Minion = {
  * warnings describe the stops that remain.
  * @param explicitCollections the minion's explicit memberships, including the copied ones
  */
-export async function liftStops(api: Api, model: Model, minion: Minion, explicitCollections: string[]) {
+export async function liftStops(api: Api, model: ModelMinion, minion: Minion, explicitCollections: string[]) {
   const result = { collections: [] as string[], warnings: [] as string[] };
   if (!model.hasStops) return result;
   const stops = await readStops(api, model, minion, explicitCollections);
@@ -95,7 +95,7 @@ async function withOverrides(
   const overridingNames = new Set<string>();
   for (const id of [...new Set([...liftingCollections, ...(minion.rule_collections ?? [])])].sort()) {
     if (joinedCollections.length === 0 && !liftingCollections.includes(id)) continue;
-    const { pillars } = await readGrants(api, [id]);
+    const { pillars } = await readGrantedPillars(api, [id]);
     const names = pillars.map(({ name }) => name).filter((name) => !isStopName(name));
     if (!liftingCollections.includes(id) && !names.some((name) => overridingNames.has(name))) continue;
     joinedCollections.push(id);
@@ -104,7 +104,7 @@ async function withOverrides(
   return joinedCollections;
 }
 
-async function readStops(api: Api, { master }: Model, { id }: Minion, collections: string[]) {
+async function readStops(api: Api, { master }: ModelMinion, { id }: Minion, collections: string[]) {
   const body = { master, minion_id: id, collections, with_rules: true };
   const { keys } = await api.call('POST /explain/preview', { body });
   return keys
@@ -113,14 +113,14 @@ async function readStops(api: Api, { master }: Model, { id }: Minion, collection
 }
 
 /** Every minion and every stop of one command needs the same collections. */
-const filesByModel = new WeakMap<Model, { ofFiles: string[]; pillars: Pillar[] }>();
+const filesByModel = new WeakMap<ModelMinion, { ofFiles: string[]; pillars: Pillar[] }>();
 
-async function readFiles(api: Api, model: Model) {
+async function readFiles(api: Api, model: ModelMinion) {
   const fileCollections: string[] = [];
   for (const id of model.byRule.filter((collectionId) => collectionId.startsWith(`${model.master}.sls.`)))
     if (!(await api.call('GET /collections/:id', { params: { id } })).name.endsWith(SINGLE_HOST_SUFFIX))
       fileCollections.push(id);
-  const { pillars } = await readGrants(api, fileCollections);
+  const { pillars } = await readGrantedPillars(api, fileCollections);
   filesByModel.set(model, { ofFiles: fileCollections, pillars });
   return { ofFiles: fileCollections, pillars };
 }
@@ -128,7 +128,7 @@ async function readFiles(api: Api, model: Model) {
 /** Lifting the top file's stop also takes each of the model's files that the minion lacks. */
 async function findLiftingCollections(
   api: Api,
-  model: Model,
+  model: ModelMinion,
   minion: Minion,
   stop: string,
 ): Promise<string[]> {
@@ -136,16 +136,20 @@ async function findLiftingCollections(
   const liftingCollections = pillars
     .filter(({ name, outline }) => name === stop && outline === true)
     .map(({ tgt_id }) => tgt_id);
-  if (stop !== `${STOP}/top` || liftingCollections.length === 0) return liftingCollections;
+  if (stop !== `${STOP_PILLAR}/top` || liftingCollections.length === 0) return liftingCollections;
   const presentFiles = new Set(minion.rule_collections?.map(getFilePrefix));
   return ofFiles.filter((id) => !presentFiles.has(getFilePrefix(id)));
 }
 
 /** A grain such as a serial number can give a minion a collection to itself, whose secrets are then its own. */
-async function isPossiblyPersonal(api: Api, { master }: Model, ids: readonly string[]): Promise<boolean> {
+async function isPossiblyPersonal(
+  api: Api,
+  { master }: ModelMinion,
+  ids: readonly string[],
+): Promise<boolean> {
   for (const collection of ids) {
     const { items } = await api.call('GET /minions', { query: { master, collection, limit: '2' } });
-    if (items.length < 2 && (await readGrants(api, [collection])).secrets.length > 0) return true;
+    if (items.length < 2 && (await readGrantedPillars(api, [collection])).secrets.length > 0) return true;
   }
   return false;
 }

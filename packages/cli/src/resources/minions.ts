@@ -1,14 +1,21 @@
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { INVENTORY_STATES, MINION_STATES } from '@colonnade/contracts';
-import { orderedText, type Value } from '@colonnade/value';
-import { apiCommand } from '../api-command.ts';
+import { stringifyOrdered, type Value } from '@colonnade/value';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeInventory, describeMinion } from '../descriptions/estate.ts';
 import { usageError } from '../errors.ts';
-import { LIMIT_OPTION, show, showPages, showWarned, tellWarnings, textOf } from '../terminal/answers.ts';
+import {
+  formatValue,
+  LIMIT_OPTION,
+  printWarnings,
+  showPages,
+  showResult,
+  showResultWithWarnings,
+} from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
-import { listChange } from '../terminal/losses.ts';
-import { spanOf } from '../terminal/option-values.ts';
+import { describeListChange } from '../terminal/losses.ts';
+import { parseSpanSeconds } from '../terminal/option-values.ts';
 import { checkEmptyList, readMinions } from './minion-selection.ts';
 
 const args = { master: { help: 'logical master' }, id: { help: 'minion' } } as const;
@@ -21,7 +28,7 @@ const COLUMNS = {
   'BY RULE': 'rule_collections',
 } as const;
 
-type Minion = Answer<'GET /minions'>['items'][number];
+type Minion = OperationResponse<'GET /minions'>['items'][number];
 
 const COLUMNS_WITH_STATE = {
   ...COLUMNS,
@@ -37,14 +44,14 @@ const COLUMNS_WITH_STATE = {
       ? `rejected by generation ${rejectingGeneration}`
       : missingGeneration
         ? `lacks generation ${missingGeneration}`
-        : textOf(undefined)),
+        : formatValue(undefined)),
 } as const;
 
 /** Scripts compare the state, so only a terminal adds what became of the minion's key. */
 const TERMINAL_COLUMNS = {
   ...COLUMNS_WITH_STATE,
   STATE: ({ state, key_gone_since: gone, key_changed_at: changed }: Minion) =>
-    textOf(state) + (gone ? ' (gone)' : changed ? ' (re-keyed)' : ''),
+    formatValue(state) + (gone ? ' (gone)' : changed ? ' (re-keyed)' : ''),
 } as const;
 
 const COLUMNS_WITH_KEY = {
@@ -56,8 +63,8 @@ const COLUMNS_WITH_KEY = {
   'KEY CHANGED': 'key_changed_at',
 } as const;
 
-export const MINIONS = [
-  apiCommand('inventory delete', {
+export const MINION_COMMANDS = [
+  defineApiCommand('inventory delete', {
     group: 'see what minions report about themselves, and which are pending',
     summary: 'delete a minion’s inventory, which rejects the minion if it is pending',
     details: 'The minion becomes pending again the next time its inventory is sent.',
@@ -67,14 +74,14 @@ export const MINIONS = [
     calls: 'DELETE /masters/:master/minions/:id/inventory',
     idField: 'minion_id',
   }),
-  apiCommand('inventory get', {
+  defineApiCommand('inventory get', {
     summary: 'show the inventory of a minion',
     args,
     examples: [['inventory get salt-east shop-1.example', 'the facts that the minion reported']],
     calls: 'GET /masters/:master/minions/:id/inventory',
     describe: describeInventory,
   }),
-  apiCommand('inventory list', {
+  defineApiCommand('inventory list', {
     summary: 'list inventories, and which minions are pending',
     details:
       'A minion is pending if it has an inventory but is not registered. Accept it with "minion set", or reject it with "inventory delete".',
@@ -96,11 +103,11 @@ export const MINIONS = [
       MINION: 'minion_id',
       STATE: 'state',
       RECEIVED: 'received_at',
-      OS: ({ facts: { os } }) => textOf([os?.name, os?.version].join(' ').trim()),
-      ADDRESSES: ({ facts }) => textOf(facts.ips),
+      OS: ({ facts: { os } }) => formatValue([os?.name, os?.version].join(' ').trim()),
+      ADDRESSES: ({ facts }) => formatValue(facts.ips),
     },
   }),
-  apiCommand('inventory send', {
+  defineApiCommand('inventory send', {
     summary: 'store the inventory of a minion; an unknown minion becomes pending',
     details:
       'The inventory is YAML or JSON with any of hostname, os (name, version, service_pack, string), ips, agent_type, roles and properties. It replaces the previous inventory and updates the minion’s rule-based memberships.',
@@ -115,7 +122,7 @@ export const MINIONS = [
       return { ...facts, master, minion_id: id };
     },
   }),
-  apiCommand('minion diff', {
+  defineApiCommand('minion diff', {
     summary: "compare a minion's last two compiled pillars",
     details:
       'For a secret, this shows only whether it changed. Pillars are compiled by generations; see "generation list".',
@@ -124,14 +131,14 @@ export const MINIONS = [
     calls: 'GET /masters/:master/minions/:id/policies/diff',
     fields: getDiffFields,
   }),
-  apiCommand('minion get', {
+  defineApiCommand('minion get', {
     summary: 'show one minion, and whether it has its current pillar',
     args,
     examples: [['minion get salt-east shop-1.example', 'one minion']],
     calls: 'GET /masters/:master/minions/:id',
-    shows: (session, minion) => show(session, minion, tellWarnings(session, minion), describeMinion),
+    shows: (session, minion) => showResult(session, minion, printWarnings(session, minion), describeMinion),
   }),
-  apiCommand('minion history', {
+  defineApiCommand('minion history', {
     summary: 'list a minion’s membership history, oldest first',
     details:
       'Also works for deleted minions. "first recorded" ("known" in a pipe) marks the oldest state, usually the registration. "gap" means that changes before that row are missing.',
@@ -195,7 +202,7 @@ export const MINIONS = [
         state,
         gone: gone ? 'true' : notGone ? 'false' : undefined,
         rekeyed: rekeyed ? 'true' : undefined,
-        unseen_s: unseen === undefined ? undefined : spanOf('unseen', unseen),
+        unseen_s: unseen === undefined ? undefined : parseSpanSeconds('unseen', unseen),
       } as const;
       let isEmpty = true;
       const read = async (pageRequest: { limit: number; cursor: string | undefined }) => {
@@ -207,14 +214,14 @@ export const MINIONS = [
       return showPages(session, limit, read, columns);
     },
   }),
-  apiCommand('minion move', {
+  defineApiCommand('minion move', {
     summary: 'move a minion and its pillars to another master',
     args: { ...args, to: { help: 'destination master' } },
     examples: [['minion move salt-east shop-1.example salt-west', 'to another master']],
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ master: to }),
   }),
-  apiCommand('minion rename', {
+  defineApiCommand('minion rename', {
     summary: 'change a minion’s ID, keeping its collections and pillars',
     details:
       'Hooks and subscribers see the old ID deleted and the new one registered, unless the new one has already registered itself. Certificates for the old name are reissued. Tasks and history stay with the old ID. You must change the host’s ID in Salt yourself.',
@@ -224,7 +231,7 @@ export const MINIONS = [
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ id: to }),
   }),
-  apiCommand('minion set', {
+  defineApiCommand('minion set', {
     summary: 'register a minion, or set its collections',
     details:
       '--collection replaces all of the minion’s collections, and later collections win. If the minion would lose a collection, the command asks first on a terminal and prints a warning in a script. Use "minion add" or "minion remove" to leave its other collections unchanged.',
@@ -243,10 +250,10 @@ export const MINIONS = [
     ],
     calls: 'PUT /masters/:master/minions/:id',
     mayBeMissing: true,
-    shows: showWarned,
+    shows: showResultWithWarnings,
     body: ({ options: { collection } }) => ({ collections: [...collection] }),
     effect: (before, { args: { id }, options: { collection } }) =>
-      listChange([id, 'collections'], before.collections ?? [], collection),
+      describeListChange([id, 'collections'], before.collections ?? [], collection),
   }),
 ];
 
@@ -255,19 +262,21 @@ function getDiffFields({
   before_at,
   changes,
   values_left_out,
-}: Answer<'GET /masters/:master/minions/:id/policies/diff'>) {
+}: OperationResponse<'GET /masters/:master/minions/:id/policies/diff'>) {
   const rows = changes.map(({ name, kind, is_secret, before, after }) => {
     const description = is_secret ? `${kind} (secret)` : `${kind} ${formatTransition(before, after)}`;
     return [name, description.trimEnd()] as const;
   });
   return [
-    ['in force since', textOf(at)] as const,
-    ['before since', textOf(before_at)] as const,
+    ['in force since', formatValue(at)] as const,
+    ['before since', formatValue(before_at)] as const,
     ...(values_left_out ? [['values', 'omitted because they are too large'] as const] : []),
     ...(rows.length === 0 ? [['changes', 'none'] as const] : rows),
   ];
 }
 
 function formatTransition(before: Value | undefined, after: Value | undefined): string {
-  return [before, after].flatMap((value) => (value === undefined ? [] : [orderedText(value)])).join(' -> ');
+  return [before, after]
+    .flatMap((value) => (value === undefined ? [] : [stringifyOrdered(value)]))
+    .join(' -> ');
 }

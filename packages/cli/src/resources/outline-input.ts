@@ -1,16 +1,22 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { objectOf, type Value, ValueError, type ValueObject, valueFromSaltYaml } from '@colonnade/value';
 import {
-  contentOf,
+  toOrderedObject,
+  type Value,
+  ValueError,
+  type ValueObject,
+  valueFromSaltYaml,
+} from '@colonnade/value';
+import {
+  createMarker,
+  describeFieldPath,
   type FoundMarker,
+  formatFieldPath,
+  getMarkerContent,
+  listMarkers,
   mapMarkers,
-  markerOf,
-  markersIn,
+  markScalarsSecret,
+  outlineToValue,
   parsePath,
-  plainOf,
-  sealScalars,
-  showPath,
-  writePath,
 } from '@colonnade/value/outline';
 import type { OptionSpec, Options } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -41,7 +47,7 @@ const MARKER_NAMES = Object.keys(MARKER_OPTIONS) as MarkerName[];
 const VALUE_NAMES = ['value', 'value-file', 'as', 'secret'] as const;
 
 /** Returns the names of the content options that the user passed. */
-export function contentOptionsIn(options: ContentOptions): string[] {
+export function listContentOptions(options: ContentOptions): string[] {
   return [...MARKER_NAMES, ...VALUE_NAMES].filter((name) => (options[name] ?? false) !== false);
 }
 
@@ -53,31 +59,31 @@ export async function readContent(out: Output, options: ContentOptions, allowEmp
   const name = MARKER_NAMES.find((option) => options[option] !== undefined);
   if (name === undefined)
     return await readValue(out, options, { isSecret: options.secret, mayBeEmpty: allowEmpty });
-  const conflictingOption = contentOptionsIn(options).find((option) => option !== name);
+  const conflictingOption = listContentOptions(options).find((option) => option !== name);
   if (conflictingOption !== undefined)
     throw usageError(`use either --${name} or --${conflictingOption}, not both`);
   const text = options[name] ?? '';
-  return markerOf(`!${name}`, name === 'generate' ? parseRecipe(text) : text);
+  return createMarker(`!${name}`, name === 'generate' ? parseRecipe(text) : text);
 }
 
 function parseRecipe(text: string): Value {
-  if (!text.startsWith('{')) return objectOf([['type', text]]);
-  return asUsage('--generate', () => valueFromSaltYaml(text));
+  if (!text.startsWith('{')) return toOrderedObject([['type', text]]);
+  return withUsageErrors('--generate', () => valueFromSaltYaml(text));
 }
 
 /**
  * Splits a path from the command line into its keys.
  * @throws ColonnadeError `misconfigured`
  */
-export function readPath(path: string, option = '--field'): string[] {
-  return asUsage(option, () => parsePath(path));
+export function parsePathOption(path: string, option = '--field'): string[] {
+  return withUsageErrors(option, () => parsePath(path));
 }
 
 /**
  * Runs `work`, turning any ValueError into a usage error that names the option.
  * @throws ColonnadeError `misconfigured`
  */
-export function asUsage<Result>(option: string, work: () => Result): Result {
+export function withUsageErrors<Result>(option: string, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
@@ -87,8 +93,8 @@ export function asUsage<Result>(option: string, work: () => Result): Result {
 
 /** Turns each scalar into a secret field, for a secret that cannot be encrypted as a whole. */
 export function asSecretFields(out: Output, outline: Value): Value {
-  const sealed = sealScalars(outline);
-  if (markersIn(sealed).some(({ path }) => path.length > 0))
+  const sealed = markScalarsSecret(outline);
+  if (listMarkers(sealed).some(({ path }) => path.length > 0))
     out.note('warning: each field is encrypted separately, and the keys stay readable');
   return sealed;
 }
@@ -97,12 +103,12 @@ export function asSecretFields(out: Output, outline: Value): Value {
  * Builds the `value` or `outline` for a new pillar.
  * @throws the same errors as `askForSecrets`
  */
-export async function newContent(
+export async function buildNewContent(
   out: Output,
   content: Value,
   { secret, hidden }: Record<'secret' | 'hidden', boolean>,
 ): Promise<{ value: Value; is_secret: boolean } | { outline: Value; hidden: boolean }> {
-  const value = hidden ? undefined : plainOf(content);
+  const value = hidden ? undefined : outlineToValue(content);
   if (value !== undefined) return { value, is_secret: secret };
   return { outline: await askForSecrets(secret ? asSecretFields(out, content) : content, null), hidden };
 }
@@ -113,22 +119,22 @@ export async function newContent(
  */
 export async function askForSecrets(outline: Value, stored: Value): Promise<Value> {
   const storedPaths = new Set(
-    markersIn(stored).flatMap((foundMarker) =>
-      foundMarker.tag === '!sealed' && !isInList(foundMarker) ? [writePath(foundMarker.path)] : [],
+    listMarkers(stored).flatMap((foundMarker) =>
+      foundMarker.tag === '!sealed' && !isInList(foundMarker) ? [formatFieldPath(foundMarker.path)] : [],
     ),
   );
   const enteredSecrets = new Map<string, ValueObject>();
-  for (const foundMarker of markersIn(outline)) {
-    const path = writePath(foundMarker.path);
-    if (foundMarker.tag !== '!secret' || contentOf(foundMarker.marker) !== null) continue;
+  for (const foundMarker of listMarkers(outline)) {
+    const path = formatFieldPath(foundMarker.path);
+    if (foundMarker.tag !== '!secret' || getMarkerContent(foundMarker.marker) !== null) continue;
     if (isInList(foundMarker) || !storedPaths.has(path))
-      enteredSecrets.set(path, markerOf('!secret', await askForSecret(foundMarker)));
+      enteredSecrets.set(path, createMarker('!secret', await askForSecret(foundMarker)));
   }
-  return mapMarkers(outline, ({ path, marker }) => enteredSecrets.get(writePath(path)) ?? marker);
+  return mapMarkers(outline, ({ path, marker }) => enteredSecrets.get(formatFieldPath(path)) ?? marker);
 }
 
 async function askForSecret(foundMarker: FoundMarker): Promise<string> {
-  const path = showPath(foundMarker.path);
+  const path = describeFieldPath(foundMarker.path);
   if (!canAsk()) {
     const advice = isInList(foundMarker)
       ? 'to keep a secret field that is in a list, copy its !sealed ID from "pillar get", or write !secret TEXT'

@@ -1,31 +1,31 @@
-import type { Answer } from '@colonnade/api-client';
-import { tellAction } from '@colonnade/api-client/audit-sentences';
+import type { OperationResponse } from '@colonnade/api-client';
+import { formatAuditAction } from '@colonnade/api-client/audit-sentences';
 import {
   AUDIT_KINDS,
+  describeHealthProblem,
   describeMissingAuditFiles,
-  describeProblem,
+  formatQuantity,
   MINION_STATES,
   OPTIONAL_SERVICES,
-  quantity,
 } from '@colonnade/contracts';
-import { apiCommand } from '../api-command.ts';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { QUERY_OPTIONS } from '../host/audit-log.ts';
 import type { Session } from '../session.ts';
 import {
-  type Field,
+  formatTarget,
+  formatValue,
   LIMIT_OPTION,
-  show,
+  type OutputField,
   showPages,
+  showResult,
   TARGET_COLUMN,
-  targetText,
-  textOf,
 } from '../terminal/answers.ts';
-import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
-import { ageText } from '../terminal/times.ts';
-import { type Version, versionValue } from './history.ts';
-import { PILLAR } from './target.ts';
+import { parseTimeOption, TIME_OPTIONS } from '../terminal/option-values.ts';
+import { formatAge } from '../terminal/times.ts';
+import { formatVersionValue, type PillarVersionResponse } from './history.ts';
+import { PILLAR_LOOKUP } from './target.ts';
 
 const AUDIT_COLUMNS = {
   TIME: 'at',
@@ -41,8 +41,8 @@ const AUDIT_SENTENCE_COLUMNS = {
   TIME: 'at',
   USER: 'user',
   STATUS: 'status',
-  WHAT: (entry: Answer<'GET /audit'>['items'][number]) =>
-    tellAction({ ...entry, status: Number(entry.status) }),
+  WHAT: (entry: OperationResponse<'GET /audit'>['items'][number]) =>
+    formatAuditAction({ ...entry, status: Number(entry.status) }),
 } as const;
 
 const CHANGE_COLUMNS = {
@@ -50,11 +50,11 @@ const CHANGE_COLUMNS = {
   OP: 'op',
   TARGET: TARGET_COLUMN,
   NAME: 'name',
-  BEFORE: ({ previous }: { previous?: Version | undefined }) => formatVersion(previous),
+  BEFORE: ({ previous }: { previous?: PillarVersionResponse | undefined }) => formatVersion(previous),
   AFTER: formatVersion,
 } as const;
 
-export const OVERVIEW = [
+export const OVERVIEW_COMMANDS = [
   defineCommand({
     path: 'audit list',
     summary: 'list completed requests from the audit log over HTTP, newest first',
@@ -139,12 +139,12 @@ export const OVERVIEW = [
         session.out.note(`${options.forget} is no longer expected`);
       }
       const report = await api.call('GET /health', {});
-      await show(session, report, () => getHealthFields(report, session));
+      await showResult(session, report, () => getHealthFields(report, session));
       for (const warning of report.warnings ?? []) session.out.note(`warning: ${warning}`);
       if (!session.json) for (const step of listNextSteps(report)) session.out.note(`to do: ${step}`);
     },
   }),
-  apiCommand('minion changes', {
+  defineApiCommand('minion changes', {
     summary: 'list the changes to a minion’s scopes, newest first',
     args: { master: { help: 'logical master' }, id: { help: 'minion' } },
     options: TIME_OPTIONS,
@@ -154,41 +154,48 @@ export const OVERVIEW = [
     columns: { TIME: 'at', ...CHANGE_COLUMNS },
     columnsForPerson: { WHEN: 'at', ...CHANGE_COLUMNS },
   }),
-  apiCommand('minion count', {
+  defineApiCommand('minion count', {
     summary: 'count the minions of each master and collection',
     examples: [['minion count', 'a collection’s count includes its descendants']],
     calls: 'GET /counts',
     fields: ({ minions, masters, collections }) => [
-      ['all', textOf(minions)],
-      ...masters.map((master): Field => [`master ${master.id}`, textOf(master.minions)]),
-      ...collections.map((collection): Field => [`collection ${collection.id}`, textOf(collection.minions)]),
+      ['all', formatValue(minions)],
+      ...masters.map((master): OutputField => [`master ${master.id}`, formatValue(master.minions)]),
+      ...collections.map(
+        (collection): OutputField => [`collection ${collection.id}`, formatValue(collection.minions)],
+      ),
     ],
   }),
-  apiCommand('pillar impact', {
-    ...PILLAR,
+  defineApiCommand('pillar impact', {
+    ...PILLAR_LOOKUP,
     summary: 'count the minions that a pillar reaches, and those that override it',
     examples: [['pillar impact motd --base', 'before you change it']],
     calls: 'GET /pillars/:pid/impact',
     fields: ({ reached, overridden, overrides, used_by = [] }) => [
-      ['reached', textOf(reached)],
-      ['overridden', textOf(overridden)],
-      ...overrides.map((override): Field => [`${override.master}/${override.minion_id}`, override.pillarenv]),
-      ...used_by.map((referrer): Field => ['used by', `${referrer.name} in ${targetText(referrer)}`]),
+      ['reached', formatValue(reached)],
+      ['overridden', formatValue(overridden)],
+      ...overrides.map(
+        (override): OutputField => [`${override.master}/${override.minion_id}`, override.pillarenv],
+      ),
+      ...used_by.map((referrer): OutputField => ['used by', `${referrer.name} in ${formatTarget(referrer)}`]),
     ],
   }),
 ];
 
 /** A terminal gets only the summaries, while scripts also get a row for each process, reader and expiry. */
-function getHealthFields(report: Answer<'GET /health'>, { out, isForPerson }: Session): Field[] {
+function getHealthFields(
+  report: OperationResponse<'GET /health'>,
+  { out, isForPerson }: Session,
+): OutputField[] {
   const isPiped = !out.isTerminal;
   const { problems, services, processes = [], members = [], minions, readers, ends: expiries } = report;
   const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
     ['problems', String(problems.length)],
-    ...problems.map((problem): Field => [problem.urgency, describeProblem(problem)]),
+    ...problems.map((problem): OutputField => [problem.urgency, describeHealthProblem(problem)]),
     ...Array.from(
       Map.groupBy(services, ({ name }) => name),
-      ([name, instances]): Field => {
+      ([name, instances]): OutputField => {
         const versions = [...new Set(instances.map(({ version }) => version))].join(' and ');
         const since = instances
           .map(({ started_at }) => started_at)
@@ -196,7 +203,7 @@ function getHealthFields(report: Answer<'GET /health'>, { out, isForPerson }: Se
           .at(-1);
         return [
           name,
-          `${versions}, ${instances.length > 1 ? `${instances.length} processes, the newest ` : ''}${isForPerson ? `started ${ageText(textOf(since))}` : `since ${since}`}`,
+          `${versions}, ${instances.length > 1 ? `${instances.length} processes, the newest ` : ''}${isForPerson ? `started ${formatAge(formatValue(since))}` : `since ${since}`}`,
         ];
       },
     ),
@@ -205,46 +212,46 @@ function getHealthFields(report: Answer<'GET /health'>, { out, isForPerson }: Se
       .filter(
         (service) => isPiped && services.some((other) => other !== service && other.name === service.name),
       )
-      .map((service): Field => [service.name, `${service.version}, since ${service.started_at}`]),
-    ...(minions ? [['minions', formatMinionCounts(minions)] satisfies Field] : []),
+      .map((service): OutputField => [service.name, `${service.version}, since ${service.started_at}`]),
+    ...(minions ? [['minions', formatMinionCounts(minions)] satisfies OutputField] : []),
     ...Array.from(
       hosts,
-      ([host, hostProcesses]): Field => [
+      ([host, hostProcesses]): OutputField => [
         `host ${host}`,
         hostProcesses.map(({ service, role }) => (role ? `${service} (${role})` : service)).join(', '),
       ],
     ),
     ...Array.from(
       Map.groupBy(members, ({ kind }) => kind),
-      ([kind, group]): Field => {
+      ([kind, group]): OutputField => {
         const workingCount = group.filter(({ fault }) => fault === null).length;
-        return [kind, `${workingCount} of ${quantity(group.length, 'member')} working`];
+        return [kind, `${workingCount} of ${formatQuantity(group.length, 'member')} working`];
       },
     ),
     ...readers
       .filter(({ waiting }) => isPiped || Number(waiting) > 0)
-      .map((reader): Field => [`${reader.stream}/${reader.name}`, `${reader.waiting} waiting`]),
+      .map((reader): OutputField => [`${reader.stream}/${reader.name}`, `${reader.waiting} waiting`]),
     // The list starts with the earliest expiry.
     ...Array.from(
       Map.groupBy(expiries, ({ kind }) => kind),
-      ([kind, [first, ...later]]): Field => [
+      ([kind, [first, ...later]]): OutputField => [
         `${kind}s`,
-        `${later.length + 1}, and the first expires ${isForPerson ? ageText(textOf(first?.at)) : first?.at} (${kind} ${first?.name})`,
+        `${later.length + 1}, and the first expires ${isForPerson ? formatAge(formatValue(first?.at)) : first?.at} (${kind} ${first?.name})`,
       ],
     ),
     ...(isPiped ? expiries : []).map(
-      (expiry): Field => [`${expiry.kind} ${expiry.name}`, `expires ${expiry.at}`],
+      (expiry): OutputField => [`${expiry.kind} ${expiry.name}`, `expires ${expiry.at}`],
     ),
   ];
 }
 
-function formatMinionCounts(counts: NonNullable<Answer<'GET /health'>['minions']>): string {
+function formatMinionCounts(counts: NonNullable<OperationResponse<'GET /health'>['minions']>): string {
   const states = MINION_STATES.toReversed().filter((state) => Number(counts[state]) > 0);
   return states.map((state) => `${counts[state]} ${state}`).join(', ') || 'none';
 }
 
 /** Tells the user where to look next, because a failed hook's detail contains only the hook's own output. */
-function listNextSteps({ problems }: Answer<'GET /health'>): string[] {
+function listNextSteps({ problems }: OperationResponse<'GET /health'>): string[] {
   if (problems.length === 0) return [];
   const events = new Set(problems.flatMap(({ run }) => run?.event ?? []));
   return [
@@ -254,9 +261,12 @@ function listNextSteps({ problems }: Answer<'GET /health'>): string[] {
 }
 
 function parseTimeRange({ since, until }: Record<'since' | 'until', string | undefined>) {
-  return { since: timeOf('since', since, Date.now()), until: timeOf('until', until, Date.now()) };
+  return {
+    since: parseTimeOption('since', since, Date.now()),
+    until: parseTimeOption('until', until, Date.now()),
+  };
 }
 
-function formatVersion(version: Version | undefined): string {
-  return version === undefined || version.op === 'delete' ? '-' : versionValue(version);
+function formatVersion(version: PillarVersionResponse | undefined): string {
+  return version === undefined || version.op === 'delete' ? '-' : formatVersionValue(version);
 }

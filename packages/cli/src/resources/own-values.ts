@@ -1,13 +1,19 @@
 import type { Api } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
-import { findField, generatedNameOf, markersIn, showPath, tagOf } from '@colonnade/value/outline';
-import { readPath } from './outline-input.ts';
+import {
+  describeFieldPath,
+  findField,
+  getGeneratedPillarName,
+  getMarkerTag,
+  listMarkers,
+} from '@colonnade/value/outline';
+import { parsePathOption } from './outline-input.ts';
 
 /**
  * Rewrites the error from a refused reveal to suggest the command that shows a per-minion value. Returns undefined if
  * the reveal was refused for another reason.
  */
-export async function adviseOnOwnValue(
+export async function toPerMinionValueError(
   api: Api,
   pid: string,
   field: string,
@@ -18,20 +24,22 @@ export async function adviseOnOwnValue(
   const pillar = await api.call('GET /pillars/:pid', { params: { pid } }).catch(() => undefined);
   if (pillar?.outline === undefined) return undefined;
   const { outline, name, pillarenv } = pillar;
-  const keys = readPath(field);
+  const keys = parsePathOption(field);
   // The path may continue into the generated value, for example to the private half of a key pair.
-  const depth = keys.findIndex((_, i) => tagOf(findField(outline, keys.slice(0, i))?.value) === '!generate');
+  const depth = keys.findIndex(
+    (_, i) => getMarkerTag(findField(outline, keys.slice(0, i))?.value) === '!generate',
+  );
   const [outer, inner] = depth < 0 ? [keys, []] : [keys.slice(0, depth), keys.slice(depth)];
   const outerField = findField(outline, outer);
-  const perMinionMarker = markersIn(outerField?.value ?? null).find(
-    ({ tag, marker }) => tag === '!generate' && generatedNameOf(marker) !== undefined,
+  const perMinionMarker = listMarkers(outerField?.value ?? null).find(
+    ({ tag, marker }) => tag === '!generate' && getGeneratedPillarName(marker) !== undefined,
   );
   if (outerField === undefined || perMinionMarker === undefined) return undefined;
   const env = parseEnv(pillarenv);
   const minion = env.kind === 'minion' ? `${pillar.tgt_id} --master ${env.master}` : 'MINION --master MASTER';
-  const fieldOption = inner.length === 0 ? '' : ` --field ${showPath(inner)}`;
-  const command = `colonnade pillar reveal ${generatedNameOf(perMinionMarker.marker)} --minion ${minion}${fieldOption}`;
-  const label = showPath([...outerField.path, ...perMinionMarker.path], name);
+  const fieldOption = inner.length === 0 ? '' : ` --field ${describeFieldPath(inner)}`;
+  const command = `colonnade pillar reveal ${getGeneratedPillarName(perMinionMarker.marker)} --minion ${minion}${fieldOption}`;
+  const label = describeFieldPath([...outerField.path, ...perMinionMarker.path], name);
   return new ColonnadeError(
     error.code,
     `${label} is generated for each minion: "${command}" shows its value`,

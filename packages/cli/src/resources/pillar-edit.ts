@@ -7,33 +7,33 @@ import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   asOutlineYaml,
   outlineToYaml,
-  readTyped,
-  type Typed,
+  type ParsedInput,
+  parseUserInput,
   type Value,
   ValueError,
   valuesIdentical,
 } from '@colonnade/value';
 import {
   checkOutline,
-  contentOf,
+  createMarker,
+  getMarkerContent,
+  listMarkers,
   mapMarkers,
-  markerOf,
-  markersIn,
-  withoutState,
+  stripGeneratedState,
 } from '@colonnade/value/outline';
 import { createTwoFilesPatch } from 'diff';
 import { defineCommand } from '../command.ts';
-import { refusal } from '../errors.ts';
+import { refusalError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { isWholeSecret } from '../terminal/answers.ts';
 import { escapeText } from '../terminal/escape.ts';
-import { warnOfOutlineRespellings } from '../terminal/input.ts';
+import { warnAboutOutlineRespellings } from '../terminal/input.ts';
 import { ask, canAsk, YES_OPTION } from '../terminal/prompt.ts';
-import { pathsText } from './outline-losses.ts';
-import { outlineIn, readPillar, writeOutline } from './outline-write.ts';
+import { formatMarkerPaths } from './outline-losses.ts';
+import { readPillar, requirePillarOutline, writeOutline } from './outline-write.ts';
 import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
 
-export const pillarEdit = defineCommand({
+export const pillarEditCommand = defineCommand({
   path: 'pillar edit',
   summary: 'edit the value of a pillar in $EDITOR',
   details:
@@ -53,7 +53,7 @@ export const pillarEdit = defineCommand({
         'a secret is never written to a file: use "pillar replace"',
       );
     }
-    const before = withoutState(outlineIn(pillar));
+    const before = stripGeneratedState(requirePillarOutline(pillar));
     await using draft = await openDraft(pillar.name, outlineToYaml(before), session.env);
     const edited = await draft.edit();
     if (edited.isEmpty)
@@ -61,7 +61,7 @@ export const pillarEdit = defineCommand({
         'value_invalid',
         'the file is empty, so nothing was stored; for no value, write null',
       );
-    warnOfOutlineRespellings(session.out, pillar.name, edited);
+    warnAboutOutlineRespellings(session.out, pillar.name, edited);
     if (valuesIdentical(before, edited.value)) return session.out.note('nothing was changed');
     await writeOutline(session, pillar, edited.value, input.options).catch(async (error) => {
       if (error instanceof ProposalCreated) throw error;
@@ -77,7 +77,9 @@ export const pillarEdit = defineCommand({
 
 async function showConcurrentChange(session: Session, pid: string, before: string): Promise<void> {
   const pillar = await session.api().call('GET /pillars/:pid', { params: { pid } });
-  const currentYaml = outlineToYaml(isWholeSecret(pillar) ? pillar.value : withoutState(outlineIn(pillar)));
+  const currentYaml = outlineToYaml(
+    isWholeSecret(pillar) ? pillar.value : stripGeneratedState(requirePillarOutline(pillar)),
+  );
   const patch = createTwoFilesPatch('when you opened it', 'current version', before, currentYaml);
   process.stderr.write(escapeText(patch));
 }
@@ -88,7 +90,7 @@ type Draft = AsyncDisposable & {
    * Reopens the editor until the file holds a valid value.
    * @throws ColonnadeError `misconfigured` if the editor fails or the user gives up
    */
-  edit(): Promise<Typed>;
+  edit(): Promise<ParsedInput>;
   /** @returns the path of the kept file */
   keep(): string;
 };
@@ -109,11 +111,11 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         const reply = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (reply.trim().toLowerCase().startsWith('y')) continue;
         if (/!secret[ \t]+[^\s#,\]}]/u.test(await readFile(file, 'utf8')))
-          throw refusal(
+          throw refusalError(
             'the YAML is not a valid value, and the file was deleted because it contains the text of a !secret',
           );
         shouldKeep = true;
-        throw refusal(`the YAML is not a valid value; your edits are saved in ${file}`);
+        throw refusalError(`the YAML is not a valid value; your edits are saved in ${file}`);
       }
     },
     keep() {
@@ -126,10 +128,10 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
   };
 }
 
-async function readDraft(file: string): Promise<Typed | string> {
+async function readDraft(file: string): Promise<ParsedInput | string> {
   try {
     const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
-    const typed = readTyped(await readFile(file), asOutlineYaml, limits);
+    const typed = parseUserInput(await readFile(file), asOutlineYaml, limits);
     const problem = await removeSecrets(file, typed.value);
     if (problem !== undefined) return problem;
     checkOutline(typed.value, LIMITS.valueDepth);
@@ -145,15 +147,15 @@ async function readDraft(file: string): Promise<Typed | string> {
  * @returns an error message if anything was stripped
  */
 async function removeSecrets(file: string, outline: Value): Promise<string | undefined> {
-  const filledSecrets = markersIn(outline).filter(
-    ({ tag, marker }) => tag === '!secret' && contentOf(marker) !== null,
+  const filledSecrets = listMarkers(outline).filter(
+    ({ tag, marker }) => tag === '!secret' && getMarkerContent(marker) !== null,
   );
   if (filledSecrets.length === 0) return undefined;
   const emptied = mapMarkers(outline, ({ tag, marker }) =>
-    tag === '!secret' ? markerOf(tag, null) : marker,
+    tag === '!secret' ? createMarker(tag, null) : marker,
   );
   await writeFile(file, outlineToYaml(emptied));
-  return `${pathsText(filledSecrets)}: secrets do not belong in this file, so the text was removed. Leave !secret empty to be prompted for a new field or to keep a stored one. To change a stored field, use "colonnade pillar replace --field"`;
+  return `${formatMarkerPaths(filledSecrets)}: secrets do not belong in this file, so the text was removed. Leave !secret empty to be prompted for a new field or to keep a stored one. To change a stored field, use "colonnade pillar replace --field"`;
 }
 
 async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {
@@ -166,5 +168,5 @@ async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {
     child.once('exit', resolve);
   });
   if (code !== 0)
-    throw refusal(`the editor "${editor}" exited with ${code ?? 'a signal'}; nothing was changed`);
+    throw refusalError(`the editor "${editor}" exited with ${code ?? 'a signal'}; nothing was changed`);
 }

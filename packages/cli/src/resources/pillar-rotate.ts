@@ -1,11 +1,11 @@
-import { findField, markersIn, recipeOf, showPath } from '@colonnade/value/outline';
-import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
+import { describeFieldPath, findField, getRecipe, listMarkers } from '@colonnade/value/outline';
+import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { type Pillar, pillarFields, show } from '../terminal/answers.ts';
-import { readPath } from './outline-input.ts';
+import { getPillarFields, type Pillar, showResult } from '../terminal/answers.ts';
+import { parsePathOption } from './outline-input.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, type TargetOptions } from './target.ts';
 
-export const PILLAR_ROTATION = [
+export const PILLAR_ROTATION_COMMANDS = [
   defineCommand({
     path: 'pillar rotate',
     summary: 'replace a generated value',
@@ -36,23 +36,23 @@ export const PILLAR_ROTATION = [
       const pillar = await api.call('POST /pillars/:pid/rotate', {
         params,
         body,
-        headers: conditionOn(etag),
+        headers: buildConditionalHeaders(etag),
       });
-      await show(session, pillar, pillarFields);
+      await showResult(session, pillar, getPillarFields);
       session.out.note(describeRotation(pillar, options.field, minion));
     },
   }),
 ];
 
 function describeRotation({ name, outline = null }: Pillar, field?: string, minion?: string): string {
-  const fieldValue = field === undefined ? undefined : findField(outline, readPath(field))?.value;
-  const rotated = markersIn(outline).find(
+  const fieldValue = field === undefined ? undefined : findField(outline, parsePathOption(field))?.value;
+  const rotated = listMarkers(outline).find(
     ({ tag, marker }) => tag === '!generate' && (fieldValue === undefined || marker === fieldValue),
   );
-  const label = showPath(rotated?.path ?? [], name);
+  const label = describeFieldPath(rotated?.path ?? [], name);
   if (minion !== undefined)
     return `${label} is replaced for ${minion} only; this creates no new version of ${name} and cannot be undone`;
-  if (rotated !== undefined && recipeOf(rotated.marker).per === 'minion')
+  if (rotated !== undefined && getRecipe(rotated.marker).per === 'minion')
     return `the values of all minions at ${label} are being replaced in the background; this cannot be undone`;
   return `${label} is replaced for all minions that get it`;
 }

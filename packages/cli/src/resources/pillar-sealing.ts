@@ -1,29 +1,29 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import {
+  describeFieldPath,
+  formatFieldPath,
+  listMarkers,
   mapMarkers,
-  markersIn,
-  outlineOf,
-  type Step,
-  sealScalars,
+  markScalarsSecret,
+  type PathStep,
   setField,
-  showPath,
-  writePath,
+  valueToOutline,
 } from '@colonnade/value/outline';
 import { IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import type { Session } from '../session.ts';
-import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/answers.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { FIELD_OPTION, readPath } from './outline-input.ts';
-import { pathsText } from './outline-losses.ts';
+import { FIELD_OPTION, parsePathOption } from './outline-input.ts';
+import { formatMarkerPaths } from './outline-losses.ts';
 import {
-  historyLoss,
-  outlineIn,
+  buildConditionalRequest,
+  describeHistoryLoss,
   readPillar,
-  requestFor,
   requireField,
+  requirePillarOutline,
   writeOutline,
 } from './outline-write.ts';
 import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
@@ -32,7 +32,7 @@ type Keys = readonly string[];
 
 const TO_ALL_READERS = 'to everyone who can read the estate';
 
-export const PILLAR_SEALING = [
+export const PILLAR_SEALING_COMMANDS = [
   defineCommand({
     path: 'pillar seal',
     summary: 'make a plain pillar, or one of its fields, a secret',
@@ -49,15 +49,20 @@ export const PILLAR_SEALING = [
       const { field, yes } = input.options;
       const pillar = await readPillar(session, input);
       if (field !== undefined)
-        return await writeOutline(session, pillar, sealField(outlineIn(pillar), readPath(field)), { yes });
+        return await writeOutline(
+          session,
+          pillar,
+          sealField(requirePillarOutline(pillar), parsePathOption(field)),
+          { yes },
+        );
       if (pillar.outline !== undefined) throw fieldRequiredError(pillar, 'seal');
       const confirmHistoryLoss = () =>
-        confirmLoss(session.out, pillar.is_secret ? undefined : historyLoss(input.args.pillar), yes);
+        confirmLoss(session.out, pillar.is_secret ? undefined : describeHistoryLoss(input.args.pillar), yes);
       if (canAsk()) await confirmHistoryLoss();
-      const response = await session.api().call('POST /pillars/:pid/seal', requestFor(pillar));
+      const response = await session.api().call('POST /pillars/:pid/seal', buildConditionalRequest(pillar));
       // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
       if (!canAsk()) await confirmHistoryLoss();
-      await show(session, response, pillarFields);
+      await showResult(session, response, getPillarFields);
     },
   }),
   defineCommand({
@@ -81,23 +86,27 @@ export const PILLAR_SEALING = [
     calls: 'POST /pillars/:pid/unseal',
     async run(session, input) {
       const { field, yes } = input.options;
-      const except = input.options.except.map((path) => readPath(path, '--except'));
+      const except = input.options.except.map((path) => parsePathOption(path, '--except'));
       const pillar = await readPillar(session, input);
       if (field === undefined && except.length === 0) {
         if (pillar.outline !== undefined) throw fieldRequiredError(pillar, 'unseal');
         await confirm(`show the secret ${input.args.pillar} ${TO_ALL_READERS}`, yes);
-        const response = await session.api().call('POST /pillars/:pid/unseal', requestFor(pillar));
-        return await show(session, response, pillarFields);
+        const response = await session
+          .api()
+          .call('POST /pillars/:pid/unseal', buildConditionalRequest(pillar));
+        return await showResult(session, response, getPillarFields);
       }
       if (session.review === 'propose') {
         // The server decrypts the fields when the proposal is applied, so that the proposal holds no plaintext.
         await confirm(`propose to show secret fields of ${pillar.name} ${TO_ALL_READERS}`, yes);
         const body = { field, except: [...input.options.except] };
-        return void (await session.api().call('POST /pillars/:pid/unseal', { ...requestFor(pillar), body }));
+        return void (await session
+          .api()
+          .call('POST /pillars/:pid/unseal', { ...buildConditionalRequest(pillar), body }));
       }
       const outline = await (field === undefined && isWholeSecret(pillar)
         ? decryptWhole(session, pillar, except, yes)
-        : decryptFields(session, pillar, readPath(field ?? ''), except, yes));
+        : decryptFields(session, pillar, parsePathOption(field ?? ''), except, yes));
       await writeOutline(session, pillar, outline, { yes: true });
     },
   }),
@@ -112,22 +121,22 @@ function fieldRequiredError({ name }: Pillar, verb: string): ColonnadeError {
 
 /** @throws ColonnadeError `not_found` | `conflict` */
 function sealField(outline: Value, keys: Keys): Value {
-  const sealed = sealScalars(requireField(outline, keys).value);
-  if (markersIn(sealed).some(({ tag }) => tag === '!secret')) return setField(outline, keys, sealed);
+  const sealed = markScalarsSecret(requireField(outline, keys).value);
+  if (listMarkers(sealed).some(({ tag }) => tag === '!secret')) return setField(outline, keys, sealed);
   throw new ColonnadeError(
     'conflict',
-    `${showPath(keys)} has no plain value to seal: it is empty, already a secret, or a reference`,
+    `${describeFieldPath(keys)} has no plain value to seal: it is empty, already a secret, or a reference`,
   );
 }
 
 /** Reveals a whole secret and returns an outline in which only the fields in `except` stay secret. */
 async function decryptWhole(session: Session, pillar: Pillar, except: Keys[], yes: boolean): Promise<Value> {
-  const secretPaths = pathsText(except.map((path) => ({ path })));
+  const secretPaths = formatMarkerPaths(except.map((path) => ({ path })));
   await confirm(`show all of the secret ${pillar.name} but ${secretPaths} ${TO_ALL_READERS}`, yes);
   const { value } = await session.api().call('POST /pillars/:pid/reveal', { params: { pid: pillar.pid } });
-  const decrypted = outlineOf(value);
+  const decrypted = valueToOutline(value);
   return except.reduce(
-    (outline, keys) => setField(outline, keys, sealScalars(requireField(decrypted, keys).value)),
+    (outline, keys) => setField(outline, keys, markScalarsSecret(requireField(decrypted, keys).value)),
     decrypted,
   );
 }
@@ -140,25 +149,25 @@ async function decryptFields(
   except: Keys[],
   yes: boolean,
 ): Promise<Value> {
-  const outline = outlineIn(pillar);
+  const outline = requirePillarOutline(pillar);
   const createSubtreeMatcher = (rootKeys: Keys) => {
     const steps = requireField(outline, rootKeys).path;
-    return (path: readonly Step[]) => steps.every((step, i) => path[i] === step);
+    return (path: readonly PathStep[]) => steps.every((step, i) => path[i] === step);
   };
   const [isSelected, exceptions] = [createSubtreeMatcher(keys), except.map(createSubtreeMatcher)];
-  const fields = markersIn(outline).filter(
+  const fields = listMarkers(outline).filter(
     ({ tag, path }) => tag === '!sealed' && isSelected(path) && !exceptions.some((matches) => matches(path)),
   );
   if (fields.length === 0)
     throw new ColonnadeError(
       'conflict',
-      `${showPath(keys, pillar.name)} has no secret field to unseal; "colonnade pillar get" shows each as !sealed`,
+      `${describeFieldPath(keys, pillar.name)} has no secret field to unseal; "colonnade pillar get" shows each as !sealed`,
     );
-  await confirm(`show ${pathsText(fields)} of ${pillar.name} ${TO_ALL_READERS}`, yes);
+  await confirm(`show ${formatMarkerPaths(fields)} of ${pillar.name} ${TO_ALL_READERS}`, yes);
   const plaintexts = new Map<string, Value>();
-  for (const field of fields.map(({ path }) => writePath(path))) {
+  for (const field of fields.map(({ path }) => formatFieldPath(path))) {
     const request = { params: { pid: pillar.pid }, query: { field: field || undefined } };
     plaintexts.set(field, (await session.api().call('POST /pillars/:pid/reveal', request)).value);
   }
-  return mapMarkers(outline, ({ path, marker }) => plaintexts.get(writePath(path)) ?? marker);
+  return mapMarkers(outline, ({ path, marker }) => plaintexts.get(formatFieldPath(path)) ?? marker);
 }

@@ -2,43 +2,54 @@ import { writeFile } from 'node:fs/promises';
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
 import {
   describeValue,
-  nameType,
-  orderedText,
-  typeOfValue,
+  describeValueType,
+  getValueType,
+  stringifyOrdered,
   type Value,
   type ValueObject,
 } from '@colonnade/value';
 import {
-  contentOf,
+  describeFieldPath,
+  formatFieldPath,
+  formatOutline,
+  getMarkerContent,
+  getMarkerTag,
   isScalarTag,
-  markersIn,
-  outlineText,
-  plainOf,
-  sealScalars,
+  listMarkers,
+  markScalarsSecret,
+  outlineToValue,
   setField,
-  showPath,
-  tagOf,
-  writePath,
 } from '@colonnade/value/outline';
 import { IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { refuseFile, usageError } from '../errors.ts';
+import { createFileErrorHandler, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/answers.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { readValue, SECRET_DETAILS, VALUE_OPTIONS, type ValueOptions } from '../terminal/input.ts';
 import { confirmLoss, LOSS_OPTION } from '../terminal/losses.ts';
 import { confirm } from '../terminal/prompt.ts';
-import { asSecretFields, FIELD_OPTION, readPath } from './outline-input.ts';
-import { outlineIn, readPillar, requestFor, requireField, writeOutline } from './outline-write.ts';
-import { adviseOnOwnValue } from './own-values.ts';
+import { asSecretFields, FIELD_OPTION, parsePathOption } from './outline-input.ts';
+import {
+  buildConditionalRequest,
+  readPillar,
+  requireField,
+  requirePillarOutline,
+  writeOutline,
+} from './outline-write.ts';
+import { toPerMinionValueError } from './own-values.ts';
 import { findProposedSecret } from './proposed-secret.ts';
-import { coerceToOldType, refuseJsonAsText, typeWarning, warnOfStringField } from './secret-type.ts';
+import {
+  coerceToOldType,
+  describeTypeChange,
+  rejectIfJsonAsText,
+  warnAboutStringField,
+} from './secret-type.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 type ReplaceOptions = ValueOptions & { yes: boolean };
 
-export const PILLAR_SECRETS = [
+export const PILLAR_SECRET_COMMANDS = [
   defineCommand({
     path: 'pillar replace',
     summary: 'replace the value of a secret in one step',
@@ -54,7 +65,7 @@ export const PILLAR_SECRETS = [
     calls: ['POST /pillars/:pid/replace'],
     async run(session, input) {
       const { field } = input.options;
-      const keys = readPath(field ?? '');
+      const keys = parsePathOption(field ?? '');
       const pillar = await readPillar(session, input);
       if (field !== undefined || pillar.outline !== undefined)
         return await replaceField(session, pillar, keys, input.options);
@@ -97,16 +108,18 @@ export const PILLAR_SECRETS = [
         .call('POST /pillars/:pid/reveal', { params, query: { field, proposal } })
         .catch(async (error: unknown) => {
           if (proposed !== undefined) throw error;
-          throw (await adviseOnOwnValue(api, params.pid, field ?? '', error)) ?? error;
+          throw (await toPerMinionValueError(api, params.pid, field ?? '', error)) ?? error;
         });
       const { out, json } = session;
       if (json && file === undefined) return await out.json(response);
       const isTerminal = file === undefined && out.isTerminal;
       const secret = json
-        ? orderedText(response)
+        ? stringifyOrdered(response)
         : await formatRevealedSecret(session, response, isTerminal, proposed?.is_whole);
       if (file === undefined) return await out.write(isTerminal ? `${escapeText(String(secret))}\n` : secret);
-      await writeFile(file, secret, { mode: 0o600, flag: 'wx' }).catch(refuseFile(file, 'cannot be created'));
+      await writeFile(file, secret, { mode: 0o600, flag: 'wx' }).catch(
+        createFileErrorHandler(file, 'cannot be created'),
+      );
     },
   }),
 ];
@@ -122,19 +135,19 @@ async function formatRevealedSecret(
   isWhole: boolean | undefined,
 ): Promise<string | Buffer> {
   if (typeof value === 'string') return value;
-  if (!isScalarTag(tagOf(value))) return orderedText(value);
+  if (!isScalarTag(getMarkerTag(value))) return stringifyOrdered(value);
   // In a whole secret, a key such as "!binary" is an ordinary key.
   if (isWhole ?? isWholeSecret(await session.api().call('GET /pillars/:pid', { params: { pid } })))
-    return orderedText(value);
-  if (isTerminal || tagOf(value) === '!int') return outlineText(value);
-  return Buffer.from(String(contentOf(value as ValueObject)), 'base64');
+    return stringifyOrdered(value);
+  if (isTerminal || getMarkerTag(value) === '!int') return formatOutline(value);
+  return Buffer.from(String(getMarkerContent(value as ValueObject)), 'base64');
 }
 
 async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOptions): Promise<void> {
-  const [api, request] = [session.api(), requestFor(pillar)];
+  const [api, request] = [session.api(), buildConditionalRequest(pillar)];
   // Prompt only now that we know there is a secret to replace.
   const content = await readValue(session.out, options, { isSecret: true });
-  const plainValue = plainOf(content);
+  const plainValue = outlineToValue(content);
   if (plainValue === undefined) {
     await confirm(`turn the whole secret ${pillar.name} into secret fields`, options.yes);
     return await writeOutline(session, pillar, asSecretFields(session.out, content), options);
@@ -146,13 +159,13 @@ async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOp
     : await api.tryCall('GET /pillars/:pid/type', { params: request.params });
   const oldType = typeResponse?.type ?? undefined;
   const value = coerceToOldType(session.out, plainValue, oldType, options);
-  refuseJsonAsText(value, oldType, options);
-  const text = isSealed ? undefined : typeWarning(value, oldType, options);
+  rejectIfJsonAsText(value, oldType, options);
+  const text = isSealed ? undefined : describeTypeChange(value, oldType, options);
   if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
   const response = await api.call('POST /pillars/:pid/replace', { ...request, body: { value } });
-  await show(session, response, pillarFields);
+  await showResult(session, response, getPillarFields);
   const oldTypeSuffix =
-    oldType === undefined || oldType === typeOfValue(value) ? '' : `; it was ${nameType(oldType)}`;
+    oldType === undefined || oldType === getValueType(value) ? '' : `; it was ${describeValueType(oldType)}`;
   if (!isSealed) session.out.note(`the secret is saved: ${describeValue(value)}${oldTypeSuffix}`);
 }
 
@@ -162,31 +175,32 @@ async function replaceField(
   keys: readonly string[],
   options: ReplaceOptions,
 ): Promise<void> {
-  const before = outlineIn(pillar);
+  const before = requirePillarOutline(pillar);
   const { value: oldValue } = requireField(before, keys);
-  if (tagOf(oldValue) !== '!sealed')
+  if (getMarkerTag(oldValue) !== '!sealed')
     throw new ColonnadeError('conflict', describeUnreplaceableField(pillar, keys, oldValue));
   const content = await readValue(session.out, options, { isSecret: true });
-  const request = { params: { pid: pillar.pid }, query: { field: writePath(keys) || undefined } };
+  const request = { params: { pid: pillar.pid }, query: { field: formatFieldPath(keys) || undefined } };
   const type = (await session.api().tryCall('GET /pillars/:pid/type', request))?.type ?? undefined;
   const value = coerceToOldType(session.out, content, type, options);
-  const secret = sealScalars(value);
-  if (tagOf(secret) !== '!secret')
+  const secret = markScalarsSecret(value);
+  if (getMarkerTag(secret) !== '!secret')
     throw new ColonnadeError(
       'value_invalid',
       'a secret field holds a single string, number, boolean or binary value, so nothing was stored; to store the input unparsed, use --as text',
     );
-  const text = type && typeWarning(value, type, options);
+  const text = type && describeTypeChange(value, type, options);
   if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
   await writeOutline(session, pillar, setField(before, keys, secret), options);
-  if (type === undefined) warnOfStringField(session.out, content, options);
+  if (type === undefined) warnAboutStringField(session.out, content, options);
 }
 
 function describeUnreplaceableField({ name }: Pillar, keys: readonly string[], field: Value): string {
-  const label = showPath(keys, name);
-  if (tagOf(field) === '!generate') return `${label} is generated: "colonnade pillar rotate" replaces it`;
-  const inner = markersIn(field).find(({ tag }) => tag === '!sealed');
+  const label = describeFieldPath(keys, name);
+  if (getMarkerTag(field) === '!generate')
+    return `${label} is generated: "colonnade pillar rotate" replaces it`;
+  const inner = listMarkers(field).find(({ tag }) => tag === '!sealed');
   if (inner !== undefined)
-    return `${label} has secret fields: name one, as in --field ${showPath([...keys, ...inner.path])}`;
+    return `${label} has secret fields: name one, as in --field ${describeFieldPath([...keys, ...inner.path])}`;
   return `${label} is not a secret field: change it with "colonnade pillar set --field", and add --secret to encrypt it`;
 }

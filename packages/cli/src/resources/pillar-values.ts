@@ -1,53 +1,53 @@
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
-import { describeValue, orderedText, type Value } from '@colonnade/value';
+import { describeValue, stringifyOrdered, type Value } from '@colonnade/value';
 import {
+  describeFieldPath,
   findField,
-  generatedValueOf,
+  formatOutline,
+  getGeneratedValue,
+  getMarkerTag,
+  listMarkers,
   mapMarkers,
-  markersIn,
-  outlineText,
-  plainOf,
+  outlineToValue,
   setField,
-  showPath,
-  tagOf,
-  withoutState,
+  stripGeneratedState,
 } from '@colonnade/value/outline';
-import { apiCommand, IF_MATCH_OPTION } from '../api-command.ts';
+import { defineApiCommand, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describePillar } from '../descriptions/pillars.ts';
 import { usageError } from '../errors.ts';
-import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
+import { getPillarFields, isWholeSecret, type Pillar, showResult } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { PLAIN_VALUE_OPTION, VALUE_DETAILS, VALUE_OPTIONS, warnOfName } from '../terminal/input.ts';
+import { PLAIN_VALUE_OPTION, printNameWarning, VALUE_DETAILS, VALUE_OPTIONS } from '../terminal/input.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 import {
   asSecretFields,
-  asUsage,
-  contentOptionsIn,
+  buildNewContent,
   FIELD_OPTION,
+  listContentOptions,
   MARKER_OPTIONS,
-  newContent,
+  parsePathOption,
   readContent,
-  readPath,
+  withUsageErrors,
 } from './outline-input.ts';
 import {
-  describeFields,
-  outlineIn,
+  buildConditionalRequest,
+  printSecretFieldNotes,
   readPillar,
-  requestFor,
   requireField,
-  warnOfCertificates,
+  requirePillarOutline,
+  warnAboutCertificates,
   writeOutline,
 } from './outline-write.ts';
-import { warnOfStringField } from './secret-type.ts';
-import { PILLAR, PILLAR_ARGUMENT, requireTarget, TARGET_OPTIONS } from './target.ts';
+import { warnAboutStringField } from './secret-type.ts';
+import { PILLAR_ARGUMENT, PILLAR_LOOKUP, requireTarget, TARGET_OPTIONS } from './target.ts';
 
 const TAG_DETAILS =
   'YAML may use the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate, !remove and !!binary. Standard input, --value and .sls files are parsed as YAML only with --as yaml. An empty !secret keeps the secret field stored at that path; in a list, or for a new field, the command prompts for the value.';
 const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through references' } };
 
-export const PILLAR_VALUES = [
-  apiCommand('pillar create', {
+export const PILLAR_VALUE_COMMANDS = [
+  defineApiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
     details: `${VALUE_DETAILS} ${TAG_DETAILS}`,
     args: { name: { help: 'the key under which minions receive it' } },
@@ -76,19 +76,19 @@ export const PILLAR_VALUES = [
     calls: 'POST /pillars',
     async body({ args: { name }, options }, out) {
       const target = requireTarget(options);
-      warnOfName(out, name);
+      printNameWarning(out, name);
       const content = await readContent(out, options, !options.secret);
-      return { ...target, name, ...(await newContent(out, content, options)) };
+      return { ...target, name, ...(await buildNewContent(out, content, options)) };
     },
     async shows(session, pillar, _input, { value = null, is_secret, outline = null }) {
-      await show(session, pillar, pillarFields);
+      await showResult(session, pillar, getPillarFields);
       if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
-      describeFields(session.out, outline, null);
-      warnOfCertificates(session.out, pillar);
+      printSecretFieldNotes(session.out, outline, null);
+      warnAboutCertificates(session.out, pillar);
     },
   }),
-  apiCommand('pillar get', {
-    ...PILLAR,
+  defineApiCommand('pillar get', {
+    ...PILLAR_LOOKUP,
     summary: 'show one pillar',
     details:
       'A secret’s value is masked, and a secret field appears as !sealed ID; see "pillar reveal". References are not followed; see "explain".',
@@ -102,10 +102,12 @@ export const PILLAR_VALUES = [
     calls: 'GET /pillars/:pid',
     async shows(session, pillar, { options: { field, 'value-only': isValueOnly } }) {
       if (field === undefined && !isValueOnly)
-        return await show(session, pillar, pillarFields, describePillar);
+        return await showResult(session, pillar, getPillarFields, describePillar);
       const text =
         field === undefined
-          ? orderedText(pillar.outline === undefined ? pillar.value : withoutState(pillar.outline))
+          ? stringifyOrdered(
+              pillar.outline === undefined ? pillar.value : stripGeneratedState(pillar.outline),
+            )
           : formatField(pillar, field, isValueOnly || session.json);
       await session.out.line(session.out.isTerminal ? escapeLine(text) : text);
     },
@@ -145,7 +147,7 @@ export const PILLAR_VALUES = [
       if (secret && field === undefined)
         throw usageError('--secret requires --field; to change a whole secret, use "pillar replace"');
       const hidden = options.hidden || options.visible ? options.hidden : undefined;
-      const keys = field === undefined ? undefined : readPath(field);
+      const keys = field === undefined ? undefined : parsePathOption(field);
       const pillar = await readPillar(session, input);
       if (options.hidden && isWholeSecret(pillar))
         throw new ColonnadeError(
@@ -154,32 +156,33 @@ export const PILLAR_VALUES = [
           { field: '--hidden' },
         );
       const write = (outline: Value) => {
-        assertNoUnsealing(outlineIn(pillar), outline);
+        assertNoUnsealing(requirePillarOutline(pillar), outline);
         return writeOutline(session, pillar, outline, { hidden, yes });
       };
       if (keys !== undefined) {
-        const before = outlineIn(pillar);
+        const before = requirePillarOutline(pillar);
         const content = await readContent(session.out, options);
         const value = secret ? asSecretFields(session.out, content) : content;
         assertNoPlainOverSecret(before, keys, value);
-        await write(asUsage('--field', () => setField(before, keys, value)));
-        if (secret) warnOfStringField(session.out, content, options);
+        await write(withUsageErrors('--field', () => setField(before, keys, value)));
+        if (secret) warnAboutStringField(session.out, content, options);
         return;
       }
-      if (hidden !== undefined && contentOptionsIn(options).length === 0)
-        return await write(outlineIn(pillar));
+      if (hidden !== undefined && listContentOptions(options).length === 0)
+        return await write(requirePillarOutline(pillar));
       const content = await readContent(session.out, options);
-      const value = plainOf(content);
+      const value = outlineToValue(content);
       if (isWholeSecret(pillar) && hidden === undefined && value !== undefined) {
         // Send the request anyway, so that pillar-api refuses it and records the attempt.
         const response = await session
           .api()
-          .call('PUT /pillars/:pid', { ...requestFor(pillar), body: { value } });
-        return await show(session, response, pillarFields);
+          .call('PUT /pillars/:pid', { ...buildConditionalRequest(pillar), body: { value } });
+        return await showResult(session, response, getPillarFields);
       }
-      if (containsSecret(outlineIn(pillar)) && value !== undefined) throw plainOverOutlineError(pillar);
+      if (containsSecret(requirePillarOutline(pillar)) && value !== undefined)
+        throw plainOverOutlineError(pillar);
       // `get --value-only` prints markers as JSON. Feeding that back in would turn them into ordinary keys.
-      if (pillar.outline !== undefined && value !== undefined && plainOf(value) === undefined)
+      if (pillar.outline !== undefined && value !== undefined && outlineToValue(value) === undefined)
         throw new ColonnadeError(
           'conflict',
           `the markers in ${pillar.name} would become ordinary keys: use --field, or YAML with tags`,
@@ -195,25 +198,26 @@ export const PILLAR_VALUES = [
  */
 function formatField(pillar: Pillar, field: string, isJson: boolean): string {
   const delivered = mapMarkers(
-    outlineIn(pillar),
-    ({ tag, marker }) => (tag === '!generate' && generatedValueOf(marker)) || marker,
+    requirePillarOutline(pillar),
+    ({ tag, marker }) => (tag === '!generate' && getGeneratedValue(marker)) || marker,
   );
-  const { value } = requireField(delivered, readPath(field));
-  const plain = plainOf(value);
-  if (plain !== undefined) return orderedText(plain);
-  return isJson ? orderedText(withoutState(value)) : outlineText(value);
+  const { value } = requireField(delivered, parsePathOption(field));
+  const plain = outlineToValue(value);
+  if (plain !== undefined) return stringifyOrdered(plain);
+  return isJson ? stringifyOrdered(stripGeneratedState(value)) : formatOutline(value);
 }
 
 function containsSecret(outline: Value): boolean {
-  return markersIn(outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
+  return listMarkers(outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
 }
 
 /** @throws ColonnadeError `conflict` */
 function assertNoPlainOverSecret(before: Value, keys: readonly string[], value: Value): void {
-  if (tagOf(findField(before, keys)?.value) !== '!sealed' || plainOf(value) === undefined) return;
+  if (getMarkerTag(findField(before, keys)?.value) !== '!sealed' || outlineToValue(value) === undefined)
+    return;
   throw new ColonnadeError(
     'conflict',
-    `${showPath(keys)} is a secret field: "colonnade pillar replace --field" changes it, and "colonnade pillar unseal --field" makes it plain`,
+    `${describeFieldPath(keys)} is a secret field: "colonnade pillar replace --field" changes it, and "colonnade pillar unseal --field" makes it plain`,
   );
 }
 
@@ -222,7 +226,7 @@ function assertNoPlainOverSecret(before: Value, keys: readonly string[], value: 
  * @throws ColonnadeError `conflict`
  */
 function assertNoUnsealing(before: Value, after: Value): void {
-  for (const { path } of markersIn(before)) {
+  for (const { path } of listMarkers(before)) {
     const keys = path.filter((step) => typeof step === 'string');
     const newField = keys.length === path.length ? findField(after, keys) : undefined;
     if (newField !== undefined) assertNoPlainOverSecret(before, keys, newField.value);

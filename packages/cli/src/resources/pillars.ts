@@ -1,49 +1,49 @@
-import type { Api, Body } from '@colonnade/api-client';
-import { quantity, TGT_TYPES } from '@colonnade/contracts';
+import type { Api, OperationBody } from '@colonnade/api-client';
+import { formatQuantity, TGT_TYPES } from '@colonnade/contracts';
 import { GENERATED_PREFIX } from '@colonnade/value/outline';
-import { apiCommand } from '../api-command.ts';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import {
+  getPillarFields,
   LIMIT_OPTION,
   PILLAR_COLUMNS,
   type Pillar,
-  pillarFields,
   SECRET_COLUMN,
   showPages,
   showTable,
   TARGET_COLUMN,
 } from '../terminal/answers.ts';
-import { warnOfName } from '../terminal/input.ts';
-import { listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
+import { printNameWarning } from '../terminal/input.ts';
+import { parseTimeOption, TIME_OPTIONS, toOptionalList } from '../terminal/option-values.ts';
 import {
-  DESTINATION_NAMES,
+  DESTINATION_OPTION_NAMES,
   describeTarget,
-  PILLAR,
   PILLAR_ARGUMENT,
-  readTarget,
+  PILLAR_LOOKUP,
+  parseTargetOptions,
   requireTarget,
   TARGET_OPTIONS,
   type TargetOptions,
 } from './target.ts';
 
-export const PILLARS = [
-  apiCommand('pillar delete', {
+export const PILLAR_COMMANDS = [
+  defineApiCommand('pillar delete', {
     group: 'create, read, change and undo pillars, plain or secret',
-    ...PILLAR,
+    ...PILLAR_LOOKUP,
     summary: 'delete a pillar, keeping its history',
     examples: [
       ['pillar delete motd --base', 'with a confirmation prompt'],
       ['pillar delete motd --base --yes', 'without asking'],
     ],
     asks({ pillar }, _pid, options) {
-      const target = readTarget(options);
+      const target = parseTargetOptions(options);
       return `delete pillar ${pillar}${target === undefined ? '' : ` from ${describeTarget(target)}`}`;
     },
     calls: 'DELETE /pillars/:pid',
   }),
-  apiCommand('pillar for-target', {
+  defineApiCommand('pillar for-target', {
     summary: 'list the pillars in exactly one environment of a target',
     args: { type: { help: TGT_TYPES.join(', ') }, id: { help: 'the target' } },
     options: {
@@ -82,7 +82,7 @@ export const PILLARS = [
       const { collection, name, limit, master, minion } = options;
       if (collection !== undefined) return await showCollectionPillars(session, collection, options);
       // On its own, --master is a filter. With --minion, it is part of the target.
-      const target = readTarget({ ...options, master: minion === undefined ? undefined : master });
+      const target = parseTargetOptions({ ...options, master: minion === undefined ? undefined : master });
       // A recipe with `per: minion` has its own row, and its values would add one for each minion.
       const displayOptions = {
         hidesGenerated: session.isForPerson && minion === undefined && name === undefined,
@@ -90,12 +90,12 @@ export const PILLARS = [
       if (target === undefined && master === undefined)
         return await showMatchingPillars(session, 'POST /pillars/search', { name }, limit, displayOptions);
       // The cast is safe because `--collection` was handled above.
-      const filter = { ...target, name, master } as Body<'POST /pillars/list'>;
+      const filter = { ...target, name, master } as OperationBody<'POST /pillars/list'>;
       await showMatchingPillars(session, 'POST /pillars/list', filter, limit, displayOptions);
     },
   }),
-  apiCommand('pillar move', {
-    ...PILLAR,
+  defineApiCommand('pillar move', {
+    ...PILLAR_LOOKUP,
     summary: 'move a pillar to another target',
     options: {
       ...TARGET_OPTIONS,
@@ -121,13 +121,13 @@ export const PILLARS = [
       const { 'to-base': base, 'to-env': env, 'to-collection': collection, 'to-minion': minion } = options;
       return requireTarget(
         { base, env, collection, minion, master: options['to-master'] },
-        DESTINATION_NAMES,
+        DESTINATION_OPTION_NAMES,
       );
     },
-    fields: pillarFields,
+    fields: getPillarFields,
   }),
-  apiCommand('pillar reach', {
-    ...PILLAR,
+  defineApiCommand('pillar reach', {
+    ...PILLAR_LOOKUP,
     summary: 'list the minions a pillar reaches',
     details:
       'Based on the current collections, memberships and tasks. Use "explain" to see whether another scope overrides the pillar for a minion.',
@@ -139,17 +139,17 @@ export const PILLARS = [
     query: () => ({}),
     columns: { MASTER: 'master', MINION: 'minion_id', THROUGH: 'collection' },
   }),
-  apiCommand('pillar rename', {
-    ...PILLAR,
+  defineApiCommand('pillar rename', {
+    ...PILLAR_LOOKUP,
     summary: 'rename a pillar',
     args: { ...PILLAR_ARGUMENT, name: { help: 'the new name' } },
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
     body({ args: { name } }, out) {
-      warnOfName(out, name);
+      printNameWarning(out, name);
       return { name };
     },
-    fields: pillarFields,
+    fields: getPillarFields,
   }),
   defineCommand({
     path: 'pillar search',
@@ -182,12 +182,12 @@ export const PILLARS = [
         name,
         name_prefix: otherOptions['name-prefix'],
         value,
-        scopes: listIfGiven(scope),
+        scopes: toOptionalList(scope),
         tgt_type: otherOptions['tgt-type'],
         created_by: otherOptions['created-by'],
         updated_by: otherOptions['updated-by'],
-        since: timeOf('since', since, Date.now()),
-        until: timeOf('until', until, Date.now()),
+        since: parseTimeOption('since', since, Date.now()),
+        until: parseTimeOption('until', until, Date.now()),
       };
       await showMatchingPillars(session, 'POST /pillars/search', filter, limit);
     },
@@ -200,7 +200,7 @@ type SearchOperation = 'POST /pillars/list' | 'POST /pillars/search';
 async function showMatchingPillars<Name extends SearchOperation>(
   session: Session,
   name: Name,
-  filter: Body<Name>,
+  filter: OperationBody<Name>,
   limit: string | undefined,
   { hidesGenerated = false } = {},
 ): Promise<void> {
@@ -210,7 +210,11 @@ async function showMatchingPillars<Name extends SearchOperation>(
     limit,
     async (page) => {
       const response = await session.api().call<SearchOperation>(name, {
-        body: { ...(filter as Body<SearchOperation>), limit: BigInt(page.limit), cursor: page.cursor },
+        body: {
+          ...(filter as OperationBody<SearchOperation>),
+          limit: BigInt(page.limit),
+          cursor: page.cursor,
+        },
       });
       const items = response.items.filter(
         (pillar) => !(hidesGenerated && pillar.name.startsWith(GENERATED_PREFIX)),
@@ -224,7 +228,7 @@ async function showMatchingPillars<Name extends SearchOperation>(
   );
   if (hiddenCount > 0)
     session.out.note(
-      `not shown: ${quantity(hiddenCount, 'value')} generated for single minions; --minion ID lists those of one minion`,
+      `not shown: ${formatQuantity(hiddenCount, 'value')} generated for single minions; --minion ID lists those of one minion`,
     );
 }
 
@@ -267,7 +271,7 @@ async function showCollectionPillars(
   options: TargetOptions & { name: string | undefined },
 ): Promise<void> {
   const api = session.api();
-  readTarget(options);
+  parseTargetOptions(options);
   const response = await api.call('GET /collections/:id', { params: { id: collection } });
   if (session.json) return await session.out.json(response);
   const matches = response.pillars.filter(({ name }) => options.name === undefined || name === options.name);

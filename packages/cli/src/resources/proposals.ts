@@ -1,26 +1,26 @@
-import type { Answer } from '@colonnade/api-client';
-import { reviewOf, reviewOfWritten } from '@colonnade/api-client/review';
+import type { OperationResponse } from '@colonnade/api-client';
+import { buildAppliedReview, buildReview } from '@colonnade/api-client/review';
 import {
   decodeTree,
+  formatQuantity,
   PROPOSAL_STATES,
   type ProposalPlan,
-  quantity,
-  tolerant,
+  toTolerantSchema,
   zProposalPlan,
   zProposalView,
 } from '@colonnade/contracts';
 import { withProtectedMinions } from '@colonnade/value/changes';
-import { apiCommand } from '../api-command.ts';
+import { defineApiCommand } from '../api-command.ts';
 import { type Command, defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import { checkDigest } from '../files/digest.ts';
-import { planText, viewReview, warningOf } from '../files/plan-view.ts';
+import { formatPlanText, formatReviewSections, getPlanWarning } from '../files/plan-view.ts';
 import type { Session } from '../session.ts';
-import { type Field, show, showLines, textOf } from '../terminal/answers.ts';
+import { formatValue, type OutputField, showLines, showResult } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
 import { canAsk, confirm, YES_OPTION } from '../terminal/prompt.ts';
 
-type Proposal = Answer<'GET /proposals/:id'>;
+type Proposal = OperationResponse<'GET /proposals/:id'>;
 
 const args = { id: { help: 'proposal' } } as const;
 /** Lets scripts pass --yes to every decision on a proposal. */
@@ -28,8 +28,8 @@ const IGNORED_YES_OPTION = {
   yes: { short: 'y', help: 'has no effect, because this command does not ask' },
 } as const;
 
-export const PROPOSALS = [
-  apiCommand('proposal list', {
+export const PROPOSAL_COMMANDS = [
+  defineApiCommand('proposal list', {
     group: 'approve or reject changes that are waiting for a second person',
     summary: 'list proposals and emergency writes, newest first',
     options: {
@@ -101,7 +101,7 @@ export const PROPOSALS = [
     },
   }),
   withMoveConfirmation(
-    apiCommand('proposal apply', {
+    defineApiCommand('proposal apply', {
       summary: 'apply an approved proposal, as its author or an approver',
       details:
         'If it moves secrets and needs no approval, a terminal shows the plan and asks for confirmation.',
@@ -112,7 +112,7 @@ export const PROPOSALS = [
       fields: getProposalFields,
     }),
   ),
-  apiCommand('proposal close', {
+  defineApiCommand('proposal close', {
     summary: 'withdraw your own proposal, or reject someone else’s',
     args,
     options: IGNORED_YES_OPTION,
@@ -120,7 +120,7 @@ export const PROPOSALS = [
     calls: 'POST /proposals/:id/close',
     fields: getProposalFields,
   }),
-  apiCommand('proposal acknowledge', {
+  defineApiCommand('proposal acknowledge', {
     summary: 'acknowledge someone else’s emergency write under each protection that you approve for',
     args,
     options: IGNORED_YES_OPTION,
@@ -170,43 +170,48 @@ async function readProposal(session: Session, params: { id: string }) {
 async function showProposal(
   session: Session,
   proposal: Proposal,
-  rawPlan?: Answer<'GET /proposals/:id/effects'>,
+  rawPlan?: OperationResponse<'GET /proposals/:id/effects'>,
 ) {
   if (rawPlan === undefined) return await showEndedProposal(session, proposal);
   // A stale plan lists no changes, so fall back to the proposal's own list.
-  if (rawPlan.changes.length === 0) await show(session, proposal, getProposalFields);
+  if (rawPlan.changes.length === 0) await showResult(session, proposal, getProposalFields);
   else if (session.isForPerson) await showLines(session, proposal, formatHeaderLines);
-  else await show(session, proposal, getHeaderFields);
-  const plan = decodeTree(tolerant(zProposalPlan), rawPlan);
-  const review = reviewOf(plan, proposal.for_git ? 'For git' : proposal.outdated ? 'Outdated' : 'Refused');
-  const sections = viewReview(review, { values: true, proposal: proposal.id });
+  else await showResult(session, proposal, getHeaderFields);
+  const plan = decodeTree(toTolerantSchema(zProposalPlan), rawPlan);
+  const review = buildReview(plan, proposal.for_git ? 'For git' : proposal.outdated ? 'Outdated' : 'Refused');
+  const sections = formatReviewSections(review, { values: true, proposal: proposal.id });
   const digest = plan.problems.length === 0 ? plan.digest : undefined;
   await session.out.line(
-    planText({ sections, warning: warningOf(review), summary: summarizeProposal(proposal, plan), digest }),
+    formatPlanText({
+      sections,
+      warning: getPlanWarning(review),
+      summary: summarizeProposal(proposal, plan),
+      digest,
+    }),
   );
 }
 
 async function showEndedProposal(session: Session, proposal: Proposal): Promise<void> {
   const fields = (record: Proposal) => getEndedFields(record, session.isForPerson);
-  if (proposal.written === undefined) return await show(session, proposal, fields);
-  await show(session, proposal, (record) => fields({ ...record, changes: [], changes_more: 0n }));
-  const { written } = decodeTree(tolerant(zProposalView), proposal);
-  const sections = viewReview(written ? reviewOfWritten(written) : [], { values: true });
+  if (proposal.written === undefined) return await showResult(session, proposal, fields);
+  await showResult(session, proposal, (record) => fields({ ...record, changes: [], changes_more: 0n }));
+  const { written } = decodeTree(toTolerantSchema(zProposalView), proposal);
+  const sections = formatReviewSections(written ? buildAppliedReview(written) : [], { values: true });
   const summary = proposal.waiting
     ? `An approver acknowledges it with: colonnade proposal acknowledge ${proposal.id}`
     : 'These changes were written.';
-  await session.out.line(planText({ sections, summary, digest: undefined }));
+  await session.out.line(formatPlanText({ sections, summary, digest: undefined }));
 }
 
 /** Scripts compare `state`, so piped output leaves it unchanged and says how the proposal ended in a separate row. */
-function getEndedFields(proposal: Proposal, isHumanReadable: boolean): Field[] {
+function getEndedFields(proposal: Proposal, isHumanReadable: boolean): OutputField[] {
   const { ended, state } = proposal;
   const changes = isHumanReadable ? proposal.changes.map(withProtectedMinions) : proposal.changes;
   const fields = getProposalFields({ ...proposal, changes }, { withReasons: true });
   if (!isHumanReadable)
     return ended?.how === undefined ? fields : [...fields, ['outcome', describeState(proposal)]];
   if (state === 'closed' && ended?.how !== 'used') fields.push(['written', 'nothing']);
-  return fields.map(([name, text]): Field => {
+  return fields.map(([name, text]): OutputField => {
     if (name === 'state' && state !== 'open') return [name, describeState(proposal)];
     if (name !== 'ended' || ended === undefined) return [name, text];
     return ended.how === 'used' ? ['used', `in an apply ${text}`] : [ended.how ?? state, text];
@@ -225,7 +230,7 @@ function summarizeProposal(proposal: Proposal, plan: ProposalPlan): string {
     const isStuck = eligible.length < Math.min(approvals, approvers.length);
     const caveat = isStuck ? ' Too few of its approvers are left, because an author cannot approve.' : '';
     return escapeLine(
-      `Protection ${protection} needs ${quantity(approvals, 'approval')}${approverText} and has ${approvalText}.${caveat}`,
+      `Protection ${protection} needs ${formatQuantity(approvals, 'approval')}${approverText} and has ${approvalText}.${caveat}`,
     );
   });
   const lapsed = proposal.approvals
@@ -272,7 +277,7 @@ function formatHeaderLines(proposal: Proposal): string[] {
   ];
 }
 
-function getHeaderFields(proposal: Proposal): Field[] {
+function getHeaderFields(proposal: Proposal): OutputField[] {
   const { id, author, reason, repository, commit } = proposal;
   return [
     ['id', id],
@@ -283,26 +288,26 @@ function getHeaderFields(proposal: Proposal): Field[] {
   ];
 }
 
-function getProposalFields(proposal: Proposal, { withReasons = false } = {}): Field[] {
+function getProposalFields(proposal: Proposal, { withReasons = false } = {}): OutputField[] {
   const { state, changes, changes_more: omittedCount, approvals, ended } = proposal;
   const end =
     ended && `by ${ended.by}, at ${ended.at}${ended.reason === undefined ? '' : `: ${ended.reason}`}`;
   const closedBySeal = state === 'closed' ? 'because one of its pillars was sealed or purged' : undefined;
   return [
     ...getHeaderFields(proposal),
-    ['protections', textOf(proposal.protections)],
-    ...changes.map(({ op, scope, path }): Field => [op, `${scope} ${path}`.trim()]),
+    ['protections', formatValue(proposal.protections)],
+    ...changes.map(({ op, scope, path }): OutputField => [op, `${scope} ${path}`.trim()]),
     ...(omittedCount > 0 ? [['more changes', String(omittedCount)] as const] : []),
     ...(state === 'overridden' && changes.length > 0
       ? [['values', `shown by "colonnade proposal get ${proposal.id}"`] as const]
       : []),
-    ...(proposal.unacknowledged ?? []).map((id): Field => ['waiting for', `an approver of ${id}`]),
+    ...(proposal.unacknowledged ?? []).map((id): OutputField => ['waiting for', `an approver of ${id}`]),
     ...approvals.map(
-      ({ by, at, reason }): Field => [
+      ({ by, at, reason }): OutputField => [
         'approved',
         `by ${by}, at ${at}${withReasons && reason ? `: ${reason}` : ''}`,
       ],
     ),
-    [state === 'overridden' ? 'acknowledged' : 'ended', textOf(end ?? closedBySeal)],
+    [state === 'overridden' ? 'acknowledged' : 'ended', formatValue(end ?? closedBySeal)],
   ];
 }

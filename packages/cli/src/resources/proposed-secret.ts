@@ -1,7 +1,7 @@
 import type { Api } from '@colonnade/api-client';
-import { nameScope } from '@colonnade/contracts';
+import { formatFileScope } from '@colonnade/contracts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
-import { readTarget, type TargetOptions } from './target.ts';
+import { parseTargetOptions, type TargetOptions } from './target.ts';
 
 /**
  * Finds the one pillar with proposed secrets that matches a pid, a name and a target, each of which is optional.
@@ -27,10 +27,11 @@ export async function findProposedSecret(
 }
 
 function getScopeName(options: TargetOptions): string | undefined {
-  const target = readTarget(options);
+  const target = parseTargetOptions(options);
   if (target === undefined) return undefined;
-  if (target.tgt_type === 'collection') return nameScope({ kind: 'collection', id: target.collection_id });
+  if (target.tgt_type === 'collection')
+    return formatFileScope({ kind: 'collection', id: target.collection_id });
   if (target.tgt_type === 'minion')
-    return nameScope({ kind: 'minion', master: target.master, id: target.minion_id });
-  return nameScope({ kind: 'env', id: 'env' in target ? target.env : 'base' });
+    return formatFileScope({ kind: 'minion', master: target.master, id: target.minion_id });
+  return formatFileScope({ kind: 'env', id: 'env' in target ? target.env : 'base' });
 }

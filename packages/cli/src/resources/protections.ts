@@ -1,13 +1,13 @@
-import type { Answer } from '@colonnade/api-client';
-import { apiCommand, conditionOn } from '../api-command.ts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { buildConditionalHeaders, defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { type Field, show, textOf } from '../terminal/answers.ts';
+import { formatValue, type OutputField, showResult } from '../terminal/answers.ts';
 import { describeRecord } from '../terminal/description.ts';
-import { countOf } from '../terminal/option-values.ts';
+import { parseIntegerOption } from '../terminal/option-values.ts';
 
-type Protection = Answer<'GET /protections/:id'>;
+type Protection = OperationResponse<'GET /protections/:id'>;
 
 const args = { name: { help: 'protection' } } as const;
 const TOKEN_OPTION = {
@@ -18,8 +18,8 @@ const TOKEN_OPTION = {
   },
 } as const;
 
-export const PROTECTIONS = [
-  apiCommand('protection set', {
+export const PROTECTION_COMMANDS = [
+  defineApiCommand('protection set', {
     group: 'require a second person for changes to some minions',
     summary: 'create a protection, or replace all its settings',
     details:
@@ -58,7 +58,7 @@ export const PROTECTIONS = [
       return {
         collection: collection ?? null,
         approvers: [...approver],
-        approvals: approvals === undefined ? undefined : BigInt(countOf('approvals', approvals)),
+        approvals: approvals === undefined ? undefined : BigInt(parseIntegerOption('approvals', approvals)),
         via,
         trusted: [...trust],
         on_call: [...options['on-call']],
@@ -92,12 +92,12 @@ export const PROTECTIONS = [
       const saved = await api.call('PUT /protections/:id', {
         params: { id },
         body: { collection, approvers, approvals, via, on_call, ...added },
-        headers: conditionOn(before.etag),
+        headers: buildConditionalHeaders(before.etag),
       });
       await showSaved(session, saved);
     },
   }),
-  apiCommand('protection delete', {
+  defineApiCommand('protection delete', {
     summary: 'delete a protection, subject to its own approvals',
     args,
     examples: [
@@ -109,7 +109,7 @@ export const PROTECTIONS = [
     asks: ({ name }) => `delete protection ${name}`,
     calls: 'DELETE /protections/:id',
   }),
-  apiCommand('protection get', {
+  defineApiCommand('protection get', {
     summary: 'show which minions a protection covers and who may approve',
     args,
     examples: [['protection get prod', 'one protection']],
@@ -117,7 +117,7 @@ export const PROTECTIONS = [
     fields: getProtectionFields,
     describe: (protection) => describeRecord(Object.fromEntries(getProtectionFields(protection))),
   }),
-  apiCommand('protection list', {
+  defineApiCommand('protection list', {
     summary: 'list protections',
     examples: [['protection list', 'all of them']],
     calls: 'GET /protections',
@@ -131,8 +131,11 @@ export const PROTECTIONS = [
   }),
 ];
 
-async function showSaved(session: Session, protection: Answer<'PUT /protections/:id'>): Promise<void> {
-  await show(session, protection, getProtectionFields);
+async function showSaved(
+  session: Session,
+  protection: OperationResponse<'PUT /protections/:id'>,
+): Promise<void> {
+  await showResult(session, protection, getProtectionFields);
   for (const note of protection.notes) session.out.note(note);
 }
 
@@ -140,11 +143,11 @@ function describeCoverage({ collection }: Protection): string {
   return collection === null ? 'all minions' : `collection ${collection}`;
 }
 
-function getProtectionFields(protection: Protection): Field[] {
+function getProtectionFields(protection: Protection): OutputField[] {
   const names = ['approvers', 'approvals', 'via', 'trusted', 'on_call', 'tokens'] as const;
   return [
     ['name', protection.id],
     ['covers', describeCoverage(protection)],
-    ...names.map((name): Field => [name, textOf(protection[name])]),
+    ...names.map((name): OutputField => [name, formatValue(protection[name])]),
   ];
 }

@@ -1,14 +1,14 @@
-import { apiCommand } from '../api-command.ts';
-import { targetText } from '../terminal/answers.ts';
+import { defineApiCommand } from '../api-command.ts';
+import { formatTarget } from '../terminal/answers.ts';
 
-export const usedByCommand = apiCommand('pillar used-by', {
+export const usedByCommand = defineApiCommand('pillar used-by', {
   summary: 'list the pillars that refer to a name',
   args: { name: { help: 'name of the referenced pillar' } },
   examples: [['pillar used-by db', 'before you delete or rename it']],
   calls: 'GET /references',
   query: ({ args }) => ({ name: args.name }),
   columns: {
-    TARGET: targetText,
+    TARGET: formatTarget,
     NAME: 'name',
     FIELDS: ({ references }) => [...new Set(references.map(({ field }) => field))].join(', '),
     'REFERS TO': ({ references }) => [...new Set(references.map(({ to }) => to))].join(', '),

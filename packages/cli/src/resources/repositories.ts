@@ -1,12 +1,12 @@
-import type { Answer } from '@colonnade/api-client';
+import type { OperationResponse } from '@colonnade/api-client';
 import { ColonnadeError, REPOSITORY_ALLOWANCES, type RepositoryScope } from '@colonnade/contracts';
-import { apiCommand, conditionOn } from '../api-command.ts';
+import { buildConditionalHeaders, defineApiCommand } from '../api-command.ts';
 import { defineCommand, type Options } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { type Field, show } from '../terminal/answers.ts';
+import { type OutputField, showResult } from '../terminal/answers.ts';
 
-type Repository = Answer<'GET /repositories/:id'>;
+type Repository = OperationResponse<'GET /repositories/:id'>;
 
 const args = { name: { help: 'repository' } } as const;
 const SCOPE_OPTIONS = {
@@ -20,12 +20,12 @@ const CI_OPTION = {
   ci: { value: 'RULE', required: true, help: 'the name of a CI rule under sign_in' },
 } as const;
 
-const getReviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
+const getReviewFields = ({ enabled }: { enabled: boolean }): OutputField[] => [
   ['reviews', enabled ? 'enabled' : 'disabled'],
 ];
 
-export const REPOSITORIES = [
-  apiCommand('review enable', {
+export const REPOSITORY_COMMANDS = [
+  defineApiCommand('review enable', {
     group: 'turn on repositories, schemas and protections',
     summary: 'enable reviews, which repositories, schemas and protections require',
     details:
@@ -35,7 +35,7 @@ export const REPOSITORIES = [
     body: () => ({ enabled: true }),
     fields: getReviewFields,
   }),
-  apiCommand('review disable', {
+  defineApiCommand('review disable', {
     summary: 'disable reviews so that an earlier release can open the estate again',
     details: 'Delete all repositories, schemas and protections first.',
     examples: [['review disable', 'before rolling back to an earlier release']],
@@ -43,13 +43,13 @@ export const REPOSITORIES = [
     body: () => ({ enabled: false }),
     fields: getReviewFields,
   }),
-  apiCommand('review status', {
+  defineApiCommand('review status', {
     summary: 'show whether reviews are enabled',
     examples: [['review status', 'enabled or disabled']],
     calls: 'GET /review',
     fields: getReviewFields,
   }),
-  apiCommand('repository create', {
+  defineApiCommand('repository create', {
     group: 'choose which pillars a folder in git manages',
     summary: 'manage a set of scopes from a folder in git',
     details:
@@ -64,21 +64,21 @@ export const REPOSITORIES = [
     body: ({ args: { name }, options }) => ({ id: name, owns: parseScopeOptions(options) }),
     fields: getRepositoryFields,
   }),
-  apiCommand('repository delete', {
+  defineApiCommand('repository delete', {
     summary: 'delete a repository, keeping its pillars',
     args,
     examples: [['repository delete main --yes', 'without asking']],
     asks: ({ name }) => `delete repository ${name}`,
     calls: 'DELETE /repositories/:id',
   }),
-  apiCommand('repository get', {
+  defineApiCommand('repository get', {
     summary: 'show a repository’s scopes, trusted CI rules and last applied commit',
     args,
     examples: [['repository get main', 'one repository']],
     calls: 'GET /repositories/:id',
     fields: getRepositoryFields,
   }),
-  apiCommand('repository list', {
+  defineApiCommand('repository list', {
     summary: 'list repositories',
     examples: [['repository list', 'all of them']],
     calls: 'GET /repositories',
@@ -158,9 +158,9 @@ async function updateRepository(
   const changed = await api.call('PUT /repositories/:id', {
     params: { id },
     body,
-    headers: conditionOn(before.etag),
+    headers: buildConditionalHeaders(before.etag),
   });
-  await show(session, changed, getRepositoryFields);
+  await showResult(session, changed, getRepositoryFields);
   for (const warning of changed.warnings ?? []) session.out.note(`warning: ${warning}`);
 }
 
@@ -191,13 +191,15 @@ function formatScopes({ owns }: Repository): string {
     .join(', ');
 }
 
-function getRepositoryFields(repository: Repository): Field[] {
+function getRepositoryFields(repository: Repository): OutputField[] {
   const { id, owner, trusts, applied } = repository;
   return [
     ['name', id],
     ['owns', formatScopes(repository)],
     ['owner', owner],
-    ...trusts.map(({ ci, may, allow }): Field => ['trusts', `ci/${ci} to ${[may, ...allow].join(', ')}`]),
+    ...trusts.map(
+      ({ ci, may, allow }): OutputField => ['trusts', `ci/${ci} to ${[may, ...allow].join(', ')}`],
+    ),
     ['applied', applied === null ? 'nothing yet' : `${applied.commit} at clock ${applied.clock}`],
   ];
 }

@@ -1,15 +1,15 @@
-import type { Answer } from '@colonnade/api-client';
-import { schemaIdOf } from '@colonnade/contracts';
+import type { OperationResponse } from '@colonnade/api-client';
+import { formatSchemaId } from '@colonnade/contracts';
 import { valueToYaml } from '@colonnade/value';
-import { apiCommand } from '../api-command.ts';
+import { defineApiCommand } from '../api-command.ts';
 import type { Options } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { type Field, show } from '../terminal/answers.ts';
+import { type OutputField, showResult } from '../terminal/answers.ts';
 import { readDocument } from '../terminal/input.ts';
-import { timeText } from '../terminal/times.ts';
+import { formatTime } from '../terminal/times.ts';
 
-type Schema = Answer<'GET /schemas/:id'>;
+type Schema = OperationResponse<'GET /schemas/:id'>;
 
 const args = { name: { help: 'the name of the pillar' } } as const;
 const SCOPE_OPTIONS = {
@@ -19,8 +19,8 @@ const SCOPE_OPTIONS = {
 
 type SchemaInput = { args: { name: string }; options: Options<typeof SCOPE_OPTIONS> };
 
-export const SCHEMAS = [
-  apiCommand('schema set', {
+export const SCHEMA_COMMANDS = [
+  defineApiCommand('schema set', {
     group: 'reject values that do not match a JSON Schema',
     summary: 'create or replace the schema of a pillar',
     details:
@@ -50,7 +50,7 @@ export const SCHEMAS = [
     },
     fields: getSchemaFields,
   }),
-  apiCommand('schema delete', {
+  defineApiCommand('schema delete', {
     summary: 'delete a pillar’s schema, keeping the pillar',
     args,
     options: SCOPE_OPTIONS,
@@ -59,7 +59,7 @@ export const SCHEMAS = [
     calls: 'DELETE /schemas/:id',
     find: findSchemaId,
   }),
-  apiCommand('schema get', {
+  defineApiCommand('schema get', {
     summary: 'show the schema of a pillar',
     args,
     options: SCOPE_OPTIONS,
@@ -68,7 +68,7 @@ export const SCHEMAS = [
     find: findSchemaId,
     shows: showSchema,
   }),
-  apiCommand('schema list', {
+  defineApiCommand('schema list', {
     summary: 'list the schemas of pillars',
     examples: [['schema list', 'all of them']],
     calls: 'GET /schemas',
@@ -89,7 +89,7 @@ async function findSchemaId(
 ): Promise<string> {
   if (base === (collection !== undefined)) throw usageError('specify either --base or --collection ID');
   if (collection?.includes(':')) throw usageError('--collection: a collection ID cannot contain a colon');
-  return schemaIdOf({ collectionId: collection, name });
+  return formatSchemaId({ collectionId: collection, name });
 }
 
 function formatScope({ collection_id: id }: Schema): string {
@@ -100,7 +100,7 @@ function formatRequired({ required }: Schema): string {
   return required ? 'yes' : 'no';
 }
 
-function getSchemaFields(schema: Schema): Field[] {
+function getSchemaFields(schema: Schema): OutputField[] {
   return [
     ['name', schema.name],
     ['scope', formatScope(schema)],
@@ -111,8 +111,8 @@ function getSchemaFields(schema: Schema): Field[] {
 }
 
 async function showSchema(session: Session, schema: Schema): Promise<void> {
-  await show(session, schema, getSchemaFields, ({ name, required, updated_at, updated_by }) => ({
-    fields: { name, scope: formatScope(schema), required, changed: timeText(updated_at, updated_by) },
+  await showResult(session, schema, getSchemaFields, ({ name, required, updated_at, updated_by }) => ({
+    fields: { name, scope: formatScope(schema), required, changed: formatTime(updated_at, updated_by) },
   }));
   if (!session.json) await session.out.write(`\n${valueToYaml(schema.schema)}`);
 }

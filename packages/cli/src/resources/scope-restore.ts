@@ -1,17 +1,17 @@
-import type { Answer, Body } from '@colonnade/api-client';
-import { plural, quantity } from '@colonnade/contracts';
+import type { OperationBody, OperationResponse } from '@colonnade/api-client';
+import { formatQuantity, pluralize } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { showTableIfAny } from '../terminal/answers.ts';
-import { momentOf } from '../terminal/option-values.ts';
+import { parseClockOrTime } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 
-type RestoreRequest = Body<'POST /scopes/restore'>;
-type RestorePage = Answer<'POST /scopes/restore'>;
+type RestoreRequest = OperationBody<'POST /scopes/restore'>;
+type RestorePage = OperationResponse<'POST /scopes/restore'>;
 
-export const scopeRestore = defineCommand({
+export const scopeRestoreCommand = defineCommand({
   path: 'scope restore',
   group: 'restore all pillars of base, a collection or a minion',
   summary: 'preview and restore a whole scope to a point in time',
@@ -34,7 +34,7 @@ export const scopeRestore = defineCommand({
   ],
   calls: ['POST /scopes/restore'],
   async run(session, { args, options }) {
-    const at = momentOf('at', options.at);
+    const at = parseClockOrTime('at', options.at);
     const body: RestoreRequest = {
       pillarenv: args.pillarenv,
       at,
@@ -70,7 +70,7 @@ async function readPreview(session: Session, body: RestoreRequest): Promise<Rest
   const request = { ...body, dry_run: true };
   let combined = await requestPage(session, request);
   while (typeof combined.next_cursor === 'string') {
-    progress.say(`${quantity(countChanges(combined), 'change')} found`);
+    progress.say(`${formatQuantity(countChanges(combined), 'change')} found`);
     combined = joinPages(
       combined,
       await requestPage(session, { ...request, at: combined.at, cursor: combined.next_cursor }),
@@ -99,7 +99,7 @@ async function restorePages(
     }
   } catch (error) {
     session.out.note(
-      `${countChanges(combined)} of ${total} ${plural(countChanges(combined), 'is', 'are')} restored; to continue, run the same command with --at ${body.at}`,
+      `${countChanges(combined)} of ${total} ${pluralize(countChanges(combined), 'is', 'are')} restored; to continue, run the same command with --at ${body.at}`,
     );
     throw error;
   }

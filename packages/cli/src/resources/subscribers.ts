@@ -1,10 +1,10 @@
-import type { Answer, Item } from '@colonnade/api-client';
+import type { OperationResponse, ResponseItem } from '@colonnade/api-client';
 import type { Session } from '../session.ts';
 import type { PageRequest } from '../terminal/answers.ts';
-import { withinRate } from '../within-rate.ts';
+import { retryIfRateLimited } from '../within-rate.ts';
 
-type Service = Item<'GET /services'>;
-export type Subscription = Answer<'GET /services/:id/subscription'>;
+type Service = ResponseItem<'GET /services'>;
+export type Subscription = OperationResponse<'GET /services/:id/subscription'>;
 
 /** Returns undefined if the service has no subscription, or if it was deleted in the meantime. */
 export async function readSubscription(
@@ -12,7 +12,7 @@ export async function readSubscription(
   { id, subscription }: Service,
 ): Promise<Subscription | undefined> {
   if (subscription === undefined) return undefined;
-  return await withinRate(session, () =>
+  return await retryIfRateLimited(session, () =>
     session.api().tryCall('GET /services/:id/subscription', { params: { id } }),
   );
 }
@@ -32,13 +32,13 @@ export async function readSubscriptions(
 export function readServices(
   session: Session,
   { limit, cursor }: PageRequest,
-): Promise<Answer<'GET /services'>> {
-  return withinRate(session, () =>
+): Promise<OperationResponse<'GET /services'>> {
+  return retryIfRateLimited(session, () =>
     session.api().call('GET /services', { query: { limit: String(limit), cursor } }),
   );
 }
 
 /** Counts the events that a subscriber has yet to acknowledge. Older servers count only the inbox. */
-export function backlogOf({ waiting, unacknowledged, waiting_in_streams = 0n }: Subscription): bigint {
+export function countBacklog({ waiting, unacknowledged, waiting_in_streams = 0n }: Subscription): bigint {
   return waiting + unacknowledged + waiting_in_streams;
 }

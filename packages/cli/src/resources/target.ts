@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Api, Item } from '@colonnade/api-client';
+import type { Api, ResponseItem } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import type { OptionSpec } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
-import type { Place } from '../terminal/answers.ts';
+import type { PillarLocation } from '../terminal/answers.ts';
 
 export const TARGET_OPTIONS = {
   base: { alias: 'root', help: 'target base, which applies to every minion' },
@@ -24,7 +24,7 @@ const TARGET_OPTION_NAMES = {
   minion: '--minion',
   master: '--master',
 };
-export const DESTINATION_NAMES: typeof TARGET_OPTION_NAMES = {
+export const DESTINATION_OPTION_NAMES: typeof TARGET_OPTION_NAMES = {
   base: '--to-base',
   collection: '--to-collection',
   minion: '--to-minion',
@@ -45,16 +45,16 @@ export const PILLAR_ARGUMENT = {
 } as const;
 
 /** Shared settings for commands that call a `/pillars/:pid…` route. */
-export const PILLAR = {
+export const PILLAR_LOOKUP = {
   args: PILLAR_ARGUMENT,
   options: TARGET_OPTIONS,
   find: resolvePid,
   idField: 'pid',
 } as const;
 
-/** Like `PILLAR`, but also finds a deleted pillar by name. */
-export const PILLAR_OR_DELETED = {
-  ...PILLAR,
+/** Like `PILLAR_LOOKUP`, but also finds a deleted pillar by name. */
+export const PILLAR_OR_DELETED_LOOKUP = {
+  ...PILLAR_LOOKUP,
   find: (api: Api, input: Parameters<typeof resolvePid>[1]) => resolvePid(api, input, { orDeleted: true }),
 } as const;
 
@@ -68,7 +68,7 @@ type Target =
  * Converts the options to the target fields of `POST /pillars`, or undefined if there is no target.
  * @throws ColonnadeError `misconfigured`
  */
-export function readTarget(options: TargetOptions, names = TARGET_OPTION_NAMES): Target | undefined {
+export function parseTargetOptions(options: TargetOptions, names = TARGET_OPTION_NAMES): Target | undefined {
   const { base, env, collection, minion, master } = options;
   const targetCount = [base || env !== undefined, collection !== undefined, minion !== undefined].filter(
     Boolean,
@@ -89,7 +89,7 @@ export function readTarget(options: TargetOptions, names = TARGET_OPTION_NAMES):
 
 /** @throws ColonnadeError `misconfigured` without a target */
 export function requireTarget(options: TargetOptions, names = TARGET_OPTION_NAMES): Target {
-  const target = readTarget(options, names);
+  const target = parseTargetOptions(options, names);
   if (target !== undefined) return target;
   throw usageError(`specify a target: ${formatTargetChoices(names)}`);
 }
@@ -107,7 +107,7 @@ export async function resolvePid(
   { args: { pillar }, options }: { args: { pillar: string }; options: TargetOptions },
   { orDeleted = false } = {},
 ): Promise<string> {
-  const target = readTarget(options);
+  const target = parseTargetOptions(options);
   if (target === undefined) {
     if (!PID_PATTERN.test(pillar)) await rejectBareName(api, pillar);
     return pillar;
@@ -118,7 +118,7 @@ export async function resolvePid(
       : await findInList(api, target, pillar);
   if (pid !== undefined) return pid;
   const lastDeleted = (await findDeleted(api, pillar)).find((candidate) =>
-    isDeepStrictEqual(targetOf(candidate), target),
+    isDeepStrictEqual(getPillarTarget(candidate), target),
   );
   if (lastDeleted !== undefined && orDeleted) return lastDeleted.pid;
   const reason = `${describeTarget(target)} has no pillar "${pillar}"`;
@@ -128,7 +128,7 @@ export async function resolvePid(
 }
 
 /** Lists the deleted pillars with this name, most recent first. Older versions of pillar-api report none. */
-async function findDeleted(api: Api, name: string): Promise<Item<'GET /history/deleted'>[]> {
+async function findDeleted(api: Api, name: string): Promise<ResponseItem<'GET /history/deleted'>[]> {
   const deletedPillars = await api
     .readAll('GET /history/deleted', { name })
     .catch((error: ColonnadeError) => {
@@ -139,7 +139,7 @@ async function findDeleted(api: Api, name: string): Promise<Item<'GET /history/d
 }
 
 /** Returns the target of a pillar or a version, or undefined if it belongs to a task or a template. */
-export function targetOf({ tgt_type, tgt_id, pillarenv }: Place): Target | undefined {
+export function getPillarTarget({ tgt_type, tgt_id, pillarenv }: PillarLocation): Target | undefined {
   if (tgt_type === 'root') return pillarenv === 'base' ? { tgt_type } : { tgt_type, env: pillarenv };
   if (tgt_type === 'collection') return { tgt_type, collection_id: tgt_id };
   const env = parseEnv(pillarenv);
@@ -176,8 +176,8 @@ async function rejectBareName(api: Api, name: string): Promise<void> {
 }
 
 /** Returns the options that, together with its name, identify a pillar. */
-function formatTargetOptions(pillar: Place & { pid: string }): string {
-  const target = targetOf(pillar);
+function formatTargetOptions(pillar: PillarLocation & { pid: string }): string {
+  const target = getPillarTarget(pillar);
   if (target === undefined) return `${pillar.pid} instead of the name`;
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;
   if ('env' in target) return `--env ${target.env}`;

@@ -1,23 +1,23 @@
-import type { Body } from '@colonnade/api-client';
-import { apiCommand } from '../api-command.ts';
+import type { OperationBody } from '@colonnade/api-client';
+import { defineApiCommand } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
-import { describeTask, taskStateText } from '../descriptions/tasks.ts';
+import { describeTask, formatTaskState } from '../descriptions/tasks.ts';
 import { usageError } from '../errors.ts';
-import { type NamedMinion, resolveMinion } from '../find-master.ts';
-import { checkFolder, saveToken } from '../host/token-files.ts';
-import { allFields, show, textOf } from '../terminal/answers.ts';
-import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
-import { listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
-import { tellWritten } from '../terminal/written.ts';
+import { type MinionRef, resolveMinion } from '../find-master.ts';
+import { assertCanCreateFiles, saveToken } from '../host/token-files.ts';
+import { formatValue, getAllFields, showResult } from '../terminal/answers.ts';
+import { NAMED_VALUES_OPTIONS, printSavedSecrets, readDocument, readNamedValues } from '../terminal/input.ts';
+import { parseOptionalSeconds, toOptionalList } from '../terminal/option-values.ts';
+import { printWriteSummary } from '../terminal/written.ts';
 
 /** The file's contents are cast to this type unchecked, because the API validates them. */
-type IdentityBlock = Body<'POST /tasks'>['identity'];
+type IdentityBlock = OperationBody<'POST /tasks'>['identity'];
 
 const args = { id: { help: 'task' } } as const;
 /** The states that a user can report. */
 const STATES = ['running', 'succeeded', 'failed', 'cancelled'] as const;
 
-export const TASKS = [
+export const TASK_COMMANDS = [
   defineCommand({
     path: 'task create',
     group: 'give minions extra pillars for the duration of a job',
@@ -59,58 +59,59 @@ export const TASKS = [
     calls: ['POST /tasks'],
     async run(session, { args: { template }, options }) {
       const { minion, collection, save } = options;
-      const minions: NamedMinion[] = [];
+      const minions: MinionRef[] = [];
       for (const minionText of minion) minions.push(await resolveMinion(session, minionText));
       const body = {
         tpl_id: template,
         pillars: await readNamedValues(session.out, options),
         minions: minions.length === 0 ? undefined : minions,
-        collections: listIfGiven(collection),
-        from_defaults: listIfGiven(options.default),
+        collections: toOptionalList(collection),
+        from_defaults: toOptionalList(options.default),
         save_as_defaults: options['save-as-defaults'] || undefined,
         identity:
           options.identity === undefined
             ? undefined
             : ((await readDocument(options.identity)) as IdentityBlock),
-        expires_in_s: secondsIfGiven('expires-in', options['expires-in']),
+        expires_in_s: parseOptionalSeconds('expires-in', options['expires-in']),
       };
       const api = session.api();
-      if (save !== undefined) await checkFolder(save, ['token']);
+      if (save !== undefined) await assertCanCreateFiles(save, ['token']);
       // The identity is for the task's runner, and must not appear on the screen.
       const {
         identity,
         identity_refused: identityRefusal,
         ...task
       } = await api.call('POST /tasks', { body });
-      describeSecrets(session.out, body.pillars);
-      if (identity === null) session.out.note(`the task has no identity: ${textOf(identityRefusal?.detail)}`);
+      printSavedSecrets(session.out, body.pillars);
+      if (identity === null)
+        session.out.note(`the task has no identity: ${formatValue(identityRefusal?.detail)}`);
       else if (save !== undefined) {
         await saveToken(session, save, identity.token);
       }
       const usage = `Its minions get its pillars with pillarenv=auto,${task.pillarenv}`;
-      if (await tellWritten(session, task, [usage])) return;
-      await show(session, task, allFields);
+      if (await printWriteSummary(session, task, [usage])) return;
+      await showResult(session, task, getAllFields);
       if (!session.json)
         session.out.note(
           `its minions get these pillars on top of their own with pillarenv=auto,${task.pillarenv}`,
         );
     },
   }),
-  apiCommand('task delete', {
+  defineApiCommand('task delete', {
     summary: 'delete a finished or expired task and its pillars',
     args,
     examples: [['task delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
     asks: ({ id }) => `delete task ${id} with its pillars`,
     calls: 'DELETE /tasks/:task_id',
   }),
-  apiCommand('task get', {
+  defineApiCommand('task get', {
     summary: 'show a task and its pillars',
     args,
     examples: [['task get 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', 'one task']],
     calls: 'GET /tasks/:task_id',
     describe: describeTask,
   }),
-  apiCommand('task list', {
+  defineApiCommand('task list', {
     summary: 'list tasks, oldest first',
     options: {
       state: { value: 'STATE', choices: ['created', ...STATES], help: 'only tasks in this state' },
@@ -134,13 +135,13 @@ export const TASKS = [
     columnsForPerson: {
       ID: 'id',
       TEMPLATE: 'tpl_id',
-      STATE: taskStateText,
+      STATE: formatTaskState,
       BY: 'created_by',
       CREATED: 'created_at',
       ENDED: 'ended_at',
     },
   }),
-  apiCommand('task state', {
+  defineApiCommand('task state', {
     summary: 'report that a task is running or has ended',
     args: { ...args, state: { help: 'running, succeeded, failed or cancelled' } },
     options: { 'if-match': { value: 'ETAG', help: 'change the task only if it still has this ETag' } },
@@ -155,7 +156,7 @@ export const TASKS = [
       throw usageError(`"${state}" is not one of ${STATES.join(', ')}`);
     },
   }),
-  apiCommand('task token', {
+  defineApiCommand('task token', {
     summary: 'create another token for a task that has not ended',
     details:
       'The token can read the task’s pillars, including secrets, and your saved defaults for its template. It expires after 15 minutes, or when the task ends.',

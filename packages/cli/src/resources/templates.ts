@@ -1,14 +1,20 @@
-import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
+import { defineApiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { describeTemplate } from '../descriptions/tasks.ts';
-import { allFields, PILLAR_COLUMNS, show, showTable, valueText } from '../terminal/answers.ts';
-import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
-import { listIfGiven } from '../terminal/option-values.ts';
+import {
+  formatPillarValue,
+  getAllFields,
+  PILLAR_COLUMNS,
+  showResult,
+  showTable,
+} from '../terminal/answers.ts';
+import { NAMED_VALUES_OPTIONS, printSavedSecrets, readDocument, readNamedValues } from '../terminal/input.ts';
+import { toOptionalList } from '../terminal/option-values.ts';
 
 const args = { id: { help: 'template' } } as const;
 
-export const TEMPLATES = [
-  apiCommand('template create', {
+export const TEMPLATE_COMMANDS = [
+  defineApiCommand('template create', {
     group: 'define which pillars a task takes',
     summary: 'create a task template',
     args: { id: { help: 'the template’s ID, which cannot be changed later' } },
@@ -47,19 +53,23 @@ export const TEMPLATES = [
       const params = { tpl_id: id };
       const pillars = await readNamedValues(session.out, options);
       const isChange = pillars.length > 0 || options.remove.length > 0;
-      const body = { pillars, remove: listIfGiven(options.remove) };
+      const body = { pillars, remove: toOptionalList(options.remove) };
       const defaults = await (isChange
         ? api.call('PUT /tasks/template/:tpl_id/defaults', { params, body })
         : api.call('GET /tasks/template/:tpl_id/defaults', { params }));
-      describeSecrets(session.out, pillars);
+      printSavedSecrets(session.out, pillars);
       if (session.json) return await session.out.json(defaults);
       if (!session.isForPerson) return await showTable(session, defaults.items, PILLAR_COLUMNS);
       if (isChange) session.out.note(`Saved your defaults for template ${id}`);
       if (isChange && defaults.items.length === 0) return;
-      await showTable(session, defaults.items, { NAME: 'name', VALUE: valueText, CHANGED: 'updated_at' });
+      await showTable(session, defaults.items, {
+        NAME: 'name',
+        VALUE: formatPillarValue,
+        CHANGED: 'updated_at',
+      });
     },
   }),
-  apiCommand('template delete', {
+  defineApiCommand('template delete', {
     summary: 'delete a task template and everyone’s defaults for it',
     args,
     examples: [['template delete deploy --yes', 'without asking']],
@@ -81,15 +91,15 @@ export const TEMPLATES = [
       const name = options['with-defaults']
         ? 'GET /tasks/template/:tpl_id/with-defaults'
         : 'GET /tasks/templates/:tpl_id';
-      await show(
+      await showResult(
         session,
         await session.api().call(name, { params: { tpl_id: args.id } }),
-        allFields,
+        getAllFields,
         describeTemplate,
       );
     },
   }),
-  apiCommand('template list', {
+  defineApiCommand('template list', {
     summary: 'list task templates',
     examples: [['template list', 'all of them']],
     calls: 'GET /tasks/templates',

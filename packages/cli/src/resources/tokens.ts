@@ -1,21 +1,21 @@
-import type { Item } from '@colonnade/api-client';
+import type { ResponseItem } from '@colonnade/api-client';
 import { ROLES, type ScopedRole } from '@colonnade/contracts';
-import { apiCommand } from '../api-command.ts';
-import { describeCaller, rolesText } from '../descriptions/access.ts';
+import { defineApiCommand } from '../api-command.ts';
+import { describeCaller, formatRoles } from '../descriptions/access.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, show, textOf } from '../terminal/answers.ts';
-import { secondsIfGiven } from '../terminal/option-values.ts';
+import { formatValue, getAllFields, showResult } from '../terminal/answers.ts';
+import { parseOptionalSeconds } from '../terminal/option-values.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
 
-export const TOKENS = [
-  apiCommand('limits', {
+export const TOKEN_COMMANDS = [
+  defineApiCommand('limits', {
     summary: 'show the API’s limits and allowed request rates',
     examples: [['limits', 'all of them']],
     calls: 'GET /limits',
-    fields: ({ limits, rates }) => [...allFields(rates), ...allFields(limits)],
+    fields: ({ limits, rates }) => [...getAllFields(rates), ...getAllFields(limits)],
   }),
-  apiCommand('revocation create', {
+  defineApiCommand('revocation create', {
     group: 'revoke a user’s sign-ins and OpenID Connect tokens',
     summary: 'revoke one OpenID Connect token, or all that a user has been issued so far',
     details:
@@ -34,25 +34,25 @@ export const TOKENS = [
       return { sub: user, jti };
     },
     async shows(session, response) {
-      await show(session, response, ({ api_tokens: _, ...revocation }) => allFields(revocation));
+      await showResult(session, response, ({ api_tokens: _, ...revocation }) => getAllFields(revocation));
       if (!session.json) await offerDeletion(session, response.api_tokens ?? []);
     },
   }),
-  apiCommand('revocation delete', {
+  defineApiCommand('revocation delete', {
     summary: 'delete a revocation',
     args: { id: { help: 'revocation ID' } },
     examples: [['revocation delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
     asks: ({ id }) => `delete revocation ${id}`,
     calls: 'DELETE /revocations/:id',
   }),
-  apiCommand('revocation list', {
+  defineApiCommand('revocation list', {
     summary: 'list revocations of OpenID Connect tokens',
     examples: [['revocation list', 'all of them']],
     calls: 'GET /revocations',
     columns: { ID: 'id', USER: 'sub', JTI: 'jti', REVOKED: 'revoked_at', ENDS: 'ends_at' },
     columnsForPerson: { ID: 'id', USER: 'sub', 'TOKEN ID': 'jti', REVOKED: 'revoked_at', EXPIRES: 'ends_at' },
   }),
-  apiCommand('token create', {
+  defineApiCommand('token create', {
     group: 'create and revoke API tokens for people and programs',
     summary: 'create an API token for a person or a program',
     details: 'The token is shown only once; only its hash is kept.',
@@ -102,11 +102,11 @@ export const TOKENS = [
       roles: [...role],
       scoped_roles: scope.length === 0 ? undefined : scope.map(parseScopedRole),
       inventories_of: master,
-      expires_in_s: secondsIfGiven('expires-in', expires),
+      expires_in_s: parseOptionalSeconds('expires-in', expires),
     }),
     makesToken: true,
   }),
-  apiCommand('token delete', {
+  defineApiCommand('token delete', {
     summary: 'delete an API token, effective from the next request',
     details: 'This also closes the open proposals that were made with the token, and drops its approvals.',
     args: { id: { help: 'the token’s ID (not the token itself)' } },
@@ -114,7 +114,7 @@ export const TOKENS = [
     asks: ({ id }) => `delete token ${id}`,
     calls: 'DELETE /tokens/:id',
   }),
-  apiCommand('token list', {
+  defineApiCommand('token list', {
     summary: 'list API tokens and sign-ins, without their secrets',
     examples: [['token list', 'all of them']],
     calls: 'GET /tokens',
@@ -123,19 +123,19 @@ export const TOKENS = [
       USER: 'sub',
       ROLES: 'roles',
       'FOR A PART': ({ scoped_roles, inventories_of: master }) =>
-        master === undefined ? textOf(scoped_roles) : `inventories of ${master}`,
+        master === undefined ? formatValue(scoped_roles) : `inventories of ${master}`,
       'LAST USED': 'last_used_at',
       EXPIRES: 'expires_at',
     },
     columnsForPerson: {
       ID: 'id',
       USER: 'sub',
-      ROLES: rolesText,
+      ROLES: formatRoles,
       'LAST USED': ({ last_used_at }) => last_used_at ?? 'never',
       EXPIRES: ({ expires_at }) => expires_at ?? 'never',
     },
   }),
-  apiCommand('whoami', {
+  defineApiCommand('whoami', {
     summary: 'show whose token this is, its roles, and what it may do',
     examples: [['whoami', 'for the current profile']],
     calls: 'GET /whoami',
@@ -144,7 +144,10 @@ export const TOKENS = [
 ];
 
 /** Lists a revoked user's API tokens. They may run production, so each is deleted only if the user agrees. */
-async function offerDeletion(session: Session, tokens: readonly Item<'GET /tokens'>[]): Promise<void> {
+async function offerDeletion(
+  session: Session,
+  tokens: readonly ResponseItem<'GET /tokens'>[],
+): Promise<void> {
   for (const { id, sub, last_used_at: lastUsedAt } of tokens) {
     const message = `The API token ${id} of ${sub} still works (${lastUsedAt === null ? 'never used' : `last used ${lastUsedAt}`})`;
     if (!canAsk()) session.out.note(`${message}. To delete it, run: colonnade token delete ${id}`);

@@ -1,18 +1,24 @@
-import type { Answer, Body } from '@colonnade/api-client';
+import type { OperationBody, OperationResponse } from '@colonnade/api-client';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
-import { conditionOn, IF_MATCH_OPTION } from '../api-command.ts';
+import { buildConditionalHeaders, IF_MATCH_OPTION } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
-import { allFields, isWholeSecret, pillarFields, show, targetText } from '../terminal/answers.ts';
-import { countOf } from '../terminal/option-values.ts';
+import {
+  formatTarget,
+  getAllFields,
+  getPillarFields,
+  isWholeSecret,
+  showResult,
+} from '../terminal/answers.ts';
+import { parseIntegerOption } from '../terminal/option-values.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
-import { type Diff, diffLines } from './history.ts';
-import { pathsText, revivedBy } from './outline-losses.ts';
-import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, targetOf } from './target.ts';
+import { formatDiffLines, type PillarDiff } from './history.ts';
+import { findRevivedMarkers, formatMarkerPaths } from './outline-losses.ts';
+import { getPillarTarget, PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
-export const UNDO = [
+export const UNDO_COMMANDS = [
   defineCommand({
     path: 'pillar restore',
     summary: 'restore an earlier value, or a deleted pillar',
@@ -35,7 +41,7 @@ export const UNDO = [
     calls: ['POST /pillars/:pid/restore'],
     async run(session, input) {
       const { clock, 'if-match': etag } = input.options;
-      const requestedClock = clock === undefined ? undefined : BigInt(countOf('clock', clock));
+      const requestedClock = clock === undefined ? undefined : BigInt(parseIntegerOption('clock', clock));
       const api = session.api();
       const params = { pid: await resolvePid(api, input, { orDeleted: true }) };
       const pillar = await api.tryCall('GET /pillars/:pid', { params });
@@ -48,7 +54,7 @@ export const UNDO = [
       const describeRevived = await findRevivedSecrets(session, params.pid, tick);
       if (describeRevived !== undefined && pillar !== undefined && !isWholeSecret(pillar))
         await confirm(`bring back ${describeRevived()}`, input.options.yes);
-      const request = { params, body: { tick }, headers: conditionOn(currentEtag) };
+      const request = { params, body: { tick }, headers: buildConditionalHeaders(currentEtag) };
       await showRestored(session, await api.call('POST /pillars/:pid/restore', request), describeRevived);
     },
   }),
@@ -74,7 +80,7 @@ export const UNDO = [
       const params = { pid: await resolvePid(api, input, { orDeleted: true }) };
       // Read the ETag before the diff, so that a concurrent change makes the undo fail.
       const pillar = await api.tryCall('GET /pillars/:pid', { params });
-      const headers = conditionOn(pillar?.etag);
+      const headers = buildConditionalHeaders(pillar?.etag);
       const diff = await api.call('GET /pillars/:pid/diff', { params });
       const { question, post } = planUndo(diff);
       const lines =
@@ -82,7 +88,7 @@ export const UNDO = [
           ? [
               `the last change created ${diff.to.name} (by ${diff.to.by}, at ${diff.to.at}), so undoing it deletes the pillar`,
             ]
-          : ['the last change:', ...diffLines(diff)];
+          : ['the last change:', ...formatDiffLines(diff)];
       for (const line of lines) session.out.note(line);
       const isRestore = pillar !== undefined && post?.name === 'POST /pillars/:pid/restore';
       const describeRevived = isRestore
@@ -99,7 +105,7 @@ export const UNDO = [
           describeRevived,
         );
       await api.call('DELETE /pillars/:pid', { params, headers });
-      await show(session, { pid: diff.pid, deleted: true }, allFields);
+      await showResult(session, { pid: diff.pid, deleted: true }, getAllFields);
     },
   }),
 ];
@@ -125,30 +131,32 @@ async function findRevivedSecrets(
   const caveat = 'which may have been exposed or be overdue for rotation';
   const { outline } = version;
   if (outline === undefined) return diff.value_changed ? () => `the earlier secret, ${caveat}` : undefined;
-  const revivedMarkers = revivedBy(outline, (await fetchVersion(diff.to.clock))?.outline ?? null);
+  const revivedMarkers = findRevivedMarkers(outline, (await fetchVersion(diff.to.clock))?.outline ?? null);
   if (revivedMarkers.length === 0) return undefined;
   return (restored = outline) => {
-    const renewed = new Set(revivedBy(outline, restored).map(({ marker }) => marker));
+    const renewed = new Set(findRevivedMarkers(outline, restored).map(({ marker }) => marker));
     const restoredMarkers = revivedMarkers.filter(({ marker }) => !renewed.has(marker));
     return restoredMarkers.length === 0
       ? undefined
-      : `the earlier secret at ${pathsText(restoredMarkers)}, ${caveat}`;
+      : `the earlier secret at ${formatMarkerPaths(restoredMarkers)}, ${caveat}`;
   };
 }
 
 async function showRestored(
   session: Session,
-  pillar: Answer<'POST /pillars/:pid/restore'>,
+  pillar: OperationResponse<'POST /pillars/:pid/restore'>,
   describeRevived: DescribeRevivedSecrets | undefined,
 ): Promise<void> {
-  await show(session, pillar, pillarFields);
+  await showResult(session, pillar, getPillarFields);
   for (const warning of pillar.warnings ?? []) session.out.note(`warning: ${warning}`);
   const secrets = describeRevived?.(pillar.outline);
   if (secrets !== undefined) session.out.note(`warning: this brought back ${secrets}`);
 }
 
 type RevertOperation = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;
-type RevertRequest = { [Name in RevertOperation]: { name: Name; body: Body<Name> } }[RevertOperation];
+type RevertRequest = {
+  [Name in RevertOperation]: { name: Name; body: OperationBody<Name> };
+}[RevertOperation];
 /** If `post` is absent, the undo deletes the pillar. */
 type UndoPlan = { question: string; post?: RevertRequest };
 
@@ -156,9 +164,9 @@ type UndoPlan = { question: string; post?: RevertRequest };
  * Chooses the request that reverts the change between two versions.
  * @throws ColonnadeError `conflict` if no single request can
  */
-function planUndo({ from, to }: Diff): UndoPlan {
-  const [name, oldName, target] = [to.name, from.name, targetOf(from)];
-  const restore = ({ clock }: Diff['to']): RevertRequest => ({
+function planUndo({ from, to }: PillarDiff): UndoPlan {
+  const [name, oldName, target] = [to.name, from.name, getPillarTarget(from)];
+  const restore = ({ clock }: PillarDiff['to']): RevertRequest => ({
     name: 'POST /pillars/:pid/restore',
     body: { tick: clock },
   });
@@ -184,7 +192,7 @@ function planUndo({ from, to }: Diff): UndoPlan {
     };
   if (to.op === 'move' && target !== undefined)
     return {
-      question: `move ${name} to ${targetText(from)}`,
+      question: `move ${name} to ${formatTarget(from)}`,
       post: { name: 'POST /pillars/:pid/move', body: target },
     };
   throw cannotUndoError('it changed more than the value; use "colonnade scope restore"');

@@ -1,29 +1,29 @@
-import type { Answer, Item, Request } from '@colonnade/api-client';
+import type { OperationRequest, OperationResponse, ResponseItem } from '@colonnade/api-client';
 import { LIMITS, type OperationName, parseEnv } from '@colonnade/contracts';
-import { orderedText, type Value, type ValueObject } from '@colonnade/value';
-import { mayGiveSecret, outlineText } from '@colonnade/value/outline';
+import { stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
+import { canYieldSecret, formatOutline } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
 import type { Session } from '../session.ts';
-import { type Description, describeRecord, plainText, printDescription } from './description.ts';
+import { describeRecord, formatPlainText, printDescription, type RecordDescription } from './description.ts';
 import { escapeLine } from './escape.ts';
-import { countOf } from './option-values.ts';
+import { parseIntegerOption } from './option-values.ts';
 import type { Column } from './table.ts';
-import { tellWritten } from './written.ts';
+import { printWriteSummary } from './written.ts';
 
-export type Pillar = Answer<'GET /pillars/:pid'>;
+export type Pillar = OperationResponse<'GET /pillars/:pid'>;
 /** One line of a result: a name and its formatted value. */
-export type Field = readonly [name: string, text: string];
+export type OutputField = readonly [name: string, text: string];
 
 /**
  * Formats a field for display: strings as they are, string lists joined with commas, empty values as `-`, and anything
  * else as JSON.
  */
-export function textOf(value: Value | undefined): string {
+export function formatValue(value: Value | undefined): string {
   if (value === undefined || value === null || value === '') return '-';
   if (typeof value === 'string') return value;
-  if (!Array.isArray(value)) return orderedText(value);
+  if (!Array.isArray(value)) return stringifyOrdered(value);
   if (value.length === 0) return '-';
-  return value.every((element) => typeof element === 'string') ? value.join(', ') : orderedText(value);
+  return value.every((element) => typeof element === 'string') ? value.join(', ') : stringifyOrdered(value);
 }
 
 type Cell<Row> = (row: Row) => string;
@@ -44,9 +44,9 @@ function toTableColumns<Row>(columns: Columns<Row>): Column<Row>[] {
     if (typeof cell === 'function') return { title, of: cell };
     if (typeof cell === 'object' && 'csv' in cell) return { title, ...cell };
     if (typeof cell === 'object')
-      return { title, of: (row) => textOf(row[cell.right] as Value), align: 'right' };
-    const formatExact = (row: Row) => textOf(row[cell] as Value);
-    return { title, of: (row) => plainText(row[cell] as Value), piped: formatExact, csv: formatExact };
+      return { title, of: (row) => formatValue(row[cell.right] as Value), align: 'right' };
+    const formatExact = (row: Row) => formatValue(row[cell] as Value);
+    return { title, of: (row) => formatPlainText(row[cell] as Value), piped: formatExact, csv: formatExact };
   });
 }
 
@@ -72,19 +72,19 @@ export function isWholeSecret({ is_secret, hidden }: Pick<Pillar, 'is_secret' | 
 }
 
 /** Formats a pillar's value as JSON, so that `"1"` and `1` look different. Outlines are shown with their tags. */
-export function valueText({
+export function formatPillarValue({
   value,
   is_secret,
   outline,
   hidden,
 }: Partial<Pick<Pillar, 'value' | 'is_secret' | 'outline' | 'hidden'>>): string {
-  if (outline !== undefined) return `${hidden ? '(hidden) ' : ''}${outlineText(outline)}`;
-  return is_secret === true ? textOf(value) : orderedText(value ?? null);
+  if (outline !== undefined) return `${hidden ? '(hidden) ' : ''}${formatOutline(outline)}`;
+  return is_secret === true ? formatValue(value) : stringifyOrdered(value ?? null);
 }
 
 function formatSecrecy({ is_secret, outline }: Pick<Pillar, 'is_secret' | 'outline'>): string {
   if (outline === undefined) return is_secret ? 'yes' : 'no';
-  return mayGiveSecret(outline) ? 'fields' : 'no';
+  return canYieldSecret(outline) ? 'fields' : 'no';
 }
 
 export const SECRET_COLUMN = {
@@ -102,57 +102,60 @@ export const PILLAR_COLUMNS: Columns<Pillar> = {
   TARGET: TARGET_COLUMN,
   NAME: 'name',
   SECRET: SECRET_COLUMN,
-  VALUE: { of: valueText, csv: ({ value, is_secret }) => valueText({ value, is_secret }) },
+  VALUE: { of: formatPillarValue, csv: ({ value, is_secret }) => formatPillarValue({ value, is_secret }) },
   BY: 'updated_by',
   CHANGED: 'updated_at',
 };
 
-export type Place = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
+export type PillarLocation = Pick<Pillar, 'tgt_type' | 'tgt_id' | 'pillarenv'>;
 
-function formatShortTarget(location: Place): string {
+function formatShortTarget(location: PillarLocation): string {
   const env = location.tgt_type === 'minion' ? parseEnv(location.pillarenv) : undefined;
-  return env?.kind === 'minion' ? `${env.master}/${env.minionId}` : targetText(location);
+  return env?.kind === 'minion' ? `${env.master}/${env.minionId}` : formatTarget(location);
 }
 
-function formatScriptTarget(location: Place): string {
-  const text = targetText(location);
+function formatScriptTarget(location: PillarLocation): string {
+  const text = formatTarget(location);
   return text === 'base' ? 'root' : text;
 }
 
-export function targetText({ tgt_type, tgt_id, pillarenv }: Place): string {
+export function formatTarget({ tgt_type, tgt_id, pillarenv }: PillarLocation): string {
   if (tgt_type === 'root') return pillarenv === 'base' ? 'base' : `env:${pillarenv}`;
   // A minion's environment includes its master, which the ID alone does not.
   return tgt_type === 'minion' ? pillarenv : `${tgt_type}:${tgt_id}`;
 }
 
-export type Describe<Result> = (result: Result, session: Session) => Description | Promise<Description>;
+export type ResultDescriber<Result> = (
+  result: Result,
+  session: Session,
+) => RecordDescription | Promise<RecordDescription>;
 
 /**
  * Prints a command's result as the API's JSON, as a sentence about a write, or as names and values in this order.
  * @param describe replaces `fields` for a person
  */
-export async function show<Result extends ValueObject>(
+export async function showResult<Result extends ValueObject>(
   session: Session,
   value: Result,
-  fields: (result: Result) => readonly Field[],
-  describe: Describe<Result> | undefined = fields === allFields ? describeRecord : undefined,
+  fields: (result: Result) => readonly OutputField[],
+  describe: ResultDescriber<Result> | undefined = fields === getAllFields ? describeRecord : undefined,
 ): Promise<void> {
   const { out, json, isForPerson } = session;
-  if (await tellWritten(session, value)) return;
+  if (await printWriteSummary(session, value)) return;
   if (isForPerson && describe !== undefined)
     return await printDescription(out, await describe(value, session));
   await (json ? out.json(value) : out.fields(fields(value), { wraps: true }));
 }
 
 /** Prints a response, and sends its warnings to standard error. */
-export async function showWarned(session: Session, response: ValueObject): Promise<void> {
-  await show(session, response, tellWarnings(session, response));
+export async function showResultWithWarnings(session: Session, response: ValueObject): Promise<void> {
+  await showResult(session, response, printWarnings(session, response));
 }
 
 /** Sends a response's warnings to standard error. @returns a function that lists its other fields */
-export function tellWarnings({ out }: Session, { warnings, ...rest }: ValueObject): () => Field[] {
-  if (Array.isArray(warnings)) for (const warning of warnings) out.note(`warning: ${textOf(warning)}`);
-  return () => allFields(rest);
+export function printWarnings({ out }: Session, { warnings, ...rest }: ValueObject): () => OutputField[] {
+  if (Array.isArray(warnings)) for (const warning of warnings) out.note(`warning: ${formatValue(warning)}`);
+  return () => getAllFields(rest);
 }
 
 /** Prints a command's result, either as the API's JSON or as lines of text. */
@@ -166,17 +169,17 @@ export async function showLines<Result extends ValueObject>(
 }
 
 /** Returns every field of a response, sorted by name. Scripts rely on this order. */
-export function allFields(response: ValueObject): Field[] {
+export function getAllFields(response: ValueObject): OutputField[] {
   return Object.keys(response)
     .sort()
-    .map((name) => [name, textOf(response[name])] as const);
+    .map((name) => [name, formatValue(response[name])] as const);
 }
 
-export function pillarFields(pillar: Pillar): Field[] {
+export function getPillarFields(pillar: Pillar): OutputField[] {
   const names = ['pid', 'name', 'tgt_type', 'tgt_id', 'pillarenv', 'is_secret'] as const;
   const trailingNames = ['created_by', 'created_at', 'updated_by', 'updated_at', 'clock', 'etag'] as const;
-  const toField = (name: keyof Pillar) => [name, textOf(pillar[name])] as const;
-  return [...names.map(toField), ['value', valueText(pillar)], ...trailingNames.map(toField)];
+  const toField = (name: keyof Pillar) => [name, formatValue(pillar[name])] as const;
+  return [...names.map(toField), ['value', formatPillarValue(pillar)], ...trailingNames.map(toField)];
 }
 
 export const LIMIT_OPTION = {
@@ -198,7 +201,7 @@ export async function showPages<Row extends ValueObject>(
   order?: (a: Row, b: Row) => number,
 ): Promise<void> {
   const bufferedRows: Row[] = [];
-  let remaining = limit === undefined ? Number.POSITIVE_INFINITY : countOf('limit', limit);
+  let remaining = limit === undefined ? Number.POSITIVE_INFINITY : parseIntegerOption('limit', limit);
   const table = out.table(toTableColumns(columns));
   let cursor: string | undefined;
   let printedCount = 0;
@@ -210,7 +213,7 @@ export async function showPages<Row extends ValueObject>(
     const isLast = typeof page.next_cursor !== 'string' || items.length === remaining;
     if (json)
       await out.write(
-        `${printedCount > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`,
+        `${printedCount > 0 && items.length > 0 ? ',' : ''}${items.map(stringifyOrdered).join(',')}`,
       );
     else if (order !== undefined) bufferedRows.push(...items);
     // The first rows determine the column widths, so skip an empty page unless it is the last.
@@ -220,7 +223,7 @@ export async function showPages<Row extends ValueObject>(
     cursor = page.next_cursor ?? undefined;
   } while (cursor !== undefined && remaining > 0);
   if (!json && order !== undefined) await table.add(bufferedRows.sort(order), { isComplete: true });
-  if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : orderedText(cursor)}}\n`);
+  if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : stringifyOrdered(cursor)}}\n`);
   else if (cursor !== undefined) out.note(`showing the first ${printedCount}; a higher --limit shows more`);
 }
 
@@ -228,12 +231,14 @@ export async function showPages<Row extends ValueObject>(
 export function showList<Name extends OperationName>(
   session: Session,
   name: Name,
-  { limit, ...request }: Request<Name> & { limit?: string | undefined },
-  columns: Columns<Item<Name>>,
+  { limit, ...request }: OperationRequest<Name> & { limit?: string | undefined },
+  columns: Columns<ResponseItem<Name>>,
 ): Promise<void> {
   const read = async (page: PageRequest) => {
     const query = { ...(request.query as object), limit: String(page.limit), cursor: page.cursor };
-    return (await session.api().call(name, { ...request, query } as Request<Name>)) as Page<ValueObject>;
+    return (await session
+      .api()
+      .call(name, { ...request, query } as OperationRequest<Name>)) as Page<ValueObject>;
   };
   return showPages(session, limit, read, columns as Columns<ValueObject>);
 }

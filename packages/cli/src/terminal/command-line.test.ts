@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadCommands } from '../commands.ts';
-import { parse } from './command-line.ts';
-import { TASKS } from './tasks.ts';
+import { parseCommandLine } from './command-line.ts';
+import { HELP_SECTIONS } from './tasks.ts';
 
 const COMMANDS = await loadCommands();
 
-const parseOptions = async (line: string) => (await parse(COMMANDS, '', line.split(' ')))?.given.options;
+const parseOptions = async (line: string) =>
+  (await parseCommandLine(COMMANDS, '', line.split(' ')))?.given.options;
 
 test('every command is listed under exactly one task', () => {
   const words = new Set(COMMANDS.map(({ path }) => path[0]));
-  assert.deepEqual(Object.values(TASKS).flat().sort(), [...words].sort());
+  assert.deepEqual(Object.values(HELP_SECTIONS).flat().sort(), [...words].sort());
 });
 
 test('--root and --to-root mean the same as --base and --to-base', async () => {

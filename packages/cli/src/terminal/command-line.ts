@@ -1,18 +1,23 @@
-import { quantity } from '@colonnade/contracts';
-import { closest } from '@colonnade/contracts/closest';
+import { formatQuantity } from '@colonnade/contracts';
+import { findClosestName } from '@colonnade/contracts/closest';
 import { Argument, Command as Commander, CommanderError, Option } from 'commander';
-import type { Command, Given, OptionSpec } from '../command.ts';
+import type { Command, CommandInput, OptionSpec } from '../command.ts';
 import { EXIT, usageError } from '../errors.ts';
-import { forLocale } from './escape.ts';
+import { adaptToLocale } from './escape.ts';
 import { SECRET_IN_COMMAND_LINE } from './input.ts';
-import { sortByTask, taskOf } from './tasks.ts';
+import { findHelpSection, sortByHelpSection } from './tasks.ts';
 
-export type Parsed = { command: Command; given: Given; globals: Globals };
-export type Globals = { json: boolean; csv: boolean; profile: string | undefined; url: string | undefined };
+export type ParsedCommandLine = { command: Command; given: CommandInput; globals: GlobalOptions };
+export type GlobalOptions = {
+  json: boolean;
+  csv: boolean;
+  profile: string | undefined;
+  url: string | undefined;
+};
 
 /** Commander prints only help text. Its errors are thrown instead. */
 const HELP_OUTPUT = {
-  writeOut: (text: string) => process.stdout.write(forLocale(process.stdout, text)),
+  writeOut: (text: string) => process.stdout.write(adaptToLocale(process.stdout, text)),
   writeErr: () => {},
 };
 
@@ -30,12 +35,12 @@ const PROGRAM_NAME = 'colonnade';
  * @returns undefined after printing the help or version
  * @throws ColonnadeError `misconfigured`, saying what is wrong and how to get help
  */
-export async function parse(
+export async function parseCommandLine(
   commands: readonly Command[],
   version: string,
   argv: readonly string[],
-): Promise<Parsed | undefined> {
-  let parsed: Parsed | undefined;
+): Promise<ParsedCommandLine | undefined> {
+  let parsed: ParsedCommandLine | undefined;
   // Building commands is slow, so build only those that match. One source file can define several first words.
   const matchingCommands = commands.filter(({ path }) => path[0] === argv[0]);
   const program = buildProgram(
@@ -93,7 +98,7 @@ function suggestCommand(group: Commander, word: string): string {
   if (parentGroups.length === 1) return `did you mean "${parentGroups[0]} ${word}"?`;
   if (parentGroups.length > 1) return `put one of these before it: ${parentGroups.join(', ')}`;
   const knownNames = group.commands.map((child) => child.name()).sort();
-  const suggestion = closest(word, knownNames);
+  const suggestion = findClosestName(word, knownNames);
   return suggestion === undefined ? `it has: ${knownNames.join(', ')}` : `did you mean "${suggestion}"?`;
 }
 
@@ -106,7 +111,7 @@ function listSubcommandPaths(group: Commander): string[][] {
 function buildProgram(
   commands: readonly Command[],
   version: string,
-  onParsed: (parsed: Parsed) => void,
+  onParsed: (parsed: ParsedCommandLine) => void,
 ): Commander {
   const program = configureGroup(
     new Commander(PROGRAM_NAME),
@@ -114,7 +119,7 @@ function buildProgram(
   );
   program.configureHelp({ sortSubcommands: false });
   program.version(version, '--version', 'print the version');
-  for (const command of sortByTask(commands)) {
+  for (const command of sortByHelpSection(commands)) {
     let parent = program;
     for (const [depth, word] of command.path.slice(0, -1).entries()) {
       const path = command.path.slice(0, depth + 1).join(' ');
@@ -123,7 +128,7 @@ function buildProgram(
     }
     addCommand(parent, command, onParsed);
   }
-  for (const child of program.commands) child.helpGroup(`${taskOf(child.name()) ?? 'More'}:`);
+  for (const child of program.commands) child.helpGroup(`${findHelpSection(child.name()) ?? 'More'}:`);
   program.addHelpText(
     'after',
     `\nTry it on this host: ${PROGRAM_NAME} start\nUse an installation: ${PROGRAM_NAME} login --url https://…\nOptions and examples: ${PROGRAM_NAME} COMMAND --help`,
@@ -152,7 +157,11 @@ function configureGroup(command: Commander, summary: string): Commander {
     .allowExcessArguments();
 }
 
-function addCommand(parent: Commander, command: Command, onParsed: (parsed: Parsed) => void): void {
+function addCommand(
+  parent: Commander,
+  command: Command,
+  onParsed: (parsed: ParsedCommandLine) => void,
+): void {
   const subcommand = parent
     .command(command.path.at(-1) ?? '')
     .summary(command.summary)
@@ -194,7 +203,7 @@ function addCommand(parent: Commander, command: Command, onParsed: (parsed: Pars
     });
     onParsed({
       command,
-      given: { args, options: Object.fromEntries(values) } as Given,
+      given: { args, options: Object.fromEntries(values) } as CommandInput,
       globals: {
         json: getOption('json') === true,
         csv: getOption('csv') === true,
@@ -231,7 +240,7 @@ function assertNoExtraArguments({ path, args, options }: Command, words: readonl
   const hint = suggestedOption === undefined ? secretHint : `; did you mean ${option}?`;
   const count = words.length - names.length;
   throw usageError(
-    `${quantity(count, 'argument')} too many: "${[PROGRAM_NAME, ...path].join(' ')}" takes ${expectedArgs}${hint}`,
+    `${formatQuantity(count, 'argument')} too many: "${[PROGRAM_NAME, ...path].join(' ')}" takes ${expectedArgs}${hint}`,
   );
 }
 
@@ -262,12 +271,14 @@ function toCommanderOption(name: string, spec: OptionSpec): Option {
 }
 
 function formatExamples(command: Command): string {
-  const lines = command.examples.map(([line, description]) => `  # ${description}\n  ${commandLine(line)}`);
+  const lines = command.examples.map(
+    ([line, description]) => `  # ${description}\n  ${formatExampleCommand(line)}`,
+  );
   return `Examples:\n${lines.join('\n')}`;
 }
 
 /** Prefixes an example with `colonnade`, unless it already contains the command, as a pipeline does. */
-export function commandLine(line: string): string {
+export function formatExampleCommand(line: string): string {
   return /(?:^|[ (])colonnade /u.test(line) ? line : `${PROGRAM_NAME} ${line}`;
 }
 

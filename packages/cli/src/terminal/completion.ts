@@ -3,7 +3,7 @@ import { EXIT, usageError } from '../errors.ts';
 import { readProfiles } from '../host/profiles.ts';
 import { createSession } from '../session.ts';
 import { GLOBAL_OPTIONS } from './command-line.ts';
-import { kindOf, namesOf } from './names.ts';
+import { fetchResourceNames, getResourceKind } from './names.ts';
 
 /**
  * Shell scripts that get their candidates from `colonnade __complete`, which prints one per line, followed by a tab and
@@ -40,7 +40,7 @@ complete -c colonnade -a '(__colonnade_complete)'
 `,
 };
 
-export const completion = defineCommand({
+export const completionCommand = defineCommand({
   path: 'completion',
   summary: 'print the completion script for a shell',
   args: { shell: { help: 'bash, zsh or fish' } },
@@ -60,15 +60,15 @@ export const completion = defineCommand({
   },
 });
 
-export type Candidate = { word: string; help: string };
+export type CompletionCandidate = { word: string; help: string };
 
 /** Prints the completions for the last word, one per line, each followed by a tab and its help. */
-export async function completeWords(
+export async function printCompletions(
   commands: readonly Command[],
   words: readonly string[],
   env: NodeJS.ProcessEnv,
 ): Promise<number> {
-  const localCandidates = candidates(commands, words, env);
+  const localCandidates = findLocalCompletions(commands, words, env);
   const allCandidates =
     localCandidates.length > 0 ? localCandidates : await fetchNameCandidates(commands, words, env);
   const lines = allCandidates.map(({ word, help }) => `${word}\t${help}\n`);
@@ -86,15 +86,15 @@ async function fetchNameCandidates(
   commands: readonly Command[],
   words: readonly string[],
   env: NodeJS.ProcessEnv,
-): Promise<Candidate[]> {
+): Promise<CompletionCandidate[]> {
   const command = commands.find((candidate) => candidate.path.every((word, i) => words[i] === word));
   if (command === undefined) return [];
   const fields = pairWordsWithFields(command, words.slice(command.path.length));
   const [field = '', start = ''] = fields.pop() ?? [];
   const { profile, url, master } = Object.fromEntries(fields);
   const { api } = createSession(env, AbortSignal.timeout(API_TIMEOUT_MS), { json: false, profile, url });
-  const kind = kindOf(command, field);
-  const names = await namesOf(api, commands, kind, { start, master });
+  const kind = getResourceKind(command, field);
+  const names = await fetchResourceNames(api, commands, kind, { start, master });
   return names
     .filter((word) => word.startsWith(start) && SHELL_SAFE_NAME.test(word))
     .map((word) => ({ word, help: kind }));
@@ -121,11 +121,11 @@ function pairWordsWithFields(command: Command, words: readonly string[]): [field
  * Finds completions without calling the API, reading only the profile names from disk. The last word is the one being
  * typed, and may be empty.
  */
-export function candidates(
+export function findLocalCompletions(
   commands: readonly Command[],
   words: readonly string[],
   env: NodeJS.ProcessEnv,
-): Candidate[] {
+): CompletionCandidate[] {
   const currentWord = words.at(-1) ?? '';
   const before = words.slice(0, -1);
   const command = commands.find((candidate) => candidate.path.every((word, i) => before[i] === word));
@@ -137,7 +137,7 @@ export function candidates(
   return [...new Map(matches.map((candidate) => [candidate.word, candidate])).values()];
 }
 
-function listSubcommands(commands: readonly Command[], before: readonly string[]): Candidate[] {
+function listSubcommands(commands: readonly Command[], before: readonly string[]): CompletionCandidate[] {
   return commands
     .filter(
       (command) => command.path.length > before.length && before.every((word, i) => command.path[i] === word),
@@ -153,7 +153,7 @@ function listOptionCandidates(
   before: readonly string[],
   currentWord: string,
   env: NodeJS.ProcessEnv,
-): Candidate[] {
+): CompletionCandidate[] {
   const options: Record<string, OptionSpec> = { ...command.options, ...GLOBAL_OPTIONS };
   const lastOptionName = /^--(.+)$/u.exec(before.at(-1) ?? '')?.[1];
   const lastOption = lastOptionName === undefined ? undefined : options[lastOptionName];
@@ -168,7 +168,7 @@ function listOptionCandidates(
   ];
 }
 
-function listProfileCandidates(env: NodeJS.ProcessEnv): Candidate[] {
+function listProfileCandidates(env: NodeJS.ProcessEnv): CompletionCandidate[] {
   try {
     return Object.entries(readProfiles(env).profiles).map(([word, { url }]) => ({ word, help: url }));
   } catch {

@@ -1,11 +1,11 @@
-import { quantity } from '@colonnade/contracts';
+import { formatQuantity } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import type { Command, Given } from '../command.ts';
-import { type Grants, rolesText } from '../descriptions/access.ts';
-import { textOf } from './answers.ts';
-import { ageText } from './times.ts';
+import type { Command, CommandInput } from '../command.ts';
+import { formatRoles, type Grants } from '../descriptions/access.ts';
+import { formatValue } from './answers.ts';
+import { formatAge } from './times.ts';
 
-type ConfirmationFormatter = (args: Given['args'], response: ValueObject) => string;
+type ConfirmationFormatter = (args: CommandInput['args'], response: ValueObject) => string;
 
 const CLOSING_VERBS: Readonly<Record<string, string>> = { withdrawn: 'Withdrew', rejected: 'Rejected' };
 
@@ -22,7 +22,7 @@ const describeDeadLetters =
   ({ service }, { count }) =>
     Number(count) === 0
       ? `Found no dead letters of ${service}`
-      : `${verb} ${quantity(Number(count), 'dead letter')} of ${service}`;
+      : `${verb} ${formatQuantity(Number(count), 'dead letter')} of ${service}`;
 
 /** The sentence with which each write answers on a terminal. Writes to pillars are described by pillar-api instead. */
 const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
@@ -46,14 +46,14 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
   'key destroy': ({ name, version }) => `Destroyed version ${version} of key ${name}`,
   'key min-version': ({ name, version }) => `The minimum version of key ${name} is now ${version}`,
   'key rotate': (_, { kid, active_from }) =>
-    `Created key version ${kid}, which ${Date.parse(String(active_from)) > Date.now() ? `takes effect ${ageText(String(active_from))}` : 'is now active'}`,
+    `Created key version ${kid}, which ${Date.parse(String(active_from)) > Date.now() ? `takes effect ${formatAge(String(active_from))}` : 'is now active'}`,
   'key undestroy': ({ name, version }) => `Restored version ${version} of key ${name}`,
   'master create': ({ id }) => `Created master ${id}`,
   'master delete': ({ id }) => `Deleted master ${id}`,
   'master enrol': ({ id }, response) => `Created enrollment ${response.id} of master ${id}`,
   'master module': (_, { folder }) => `Wrote the Salt module to ${folder}`,
   'master set': ({ id }, { envs, on_unknown_minion }) =>
-    `Saved master ${id} (environments: ${textOf(envs)}; unknown minions: ${on_unknown_minion})`,
+    `Saved master ${id} (environments: ${formatValue(envs)}; unknown minions: ${on_unknown_minion})`,
   'master token create': ({ id }, { jti }) => `Created token ${jti} of master ${id}`,
   'master token delete': ({ id, jti }) => `Deleted token ${jti} of master ${id}`,
   'minion add': describeMemberships,
@@ -79,7 +79,7 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
   'repository trust': ({ name }) => `Saved the CI rules of repository ${name}`,
   'repository untrust': ({ name }) => `Saved the CI rules of repository ${name}`,
   'retention run': (_, { removed, finished }) =>
-    `Removed ${quantity(Number(removed), 'old version')}${finished ? '' : '; run this again to remove the rest'}`,
+    `Removed ${formatQuantity(Number(removed), 'old version')}${finished ? '' : '; run this again to remove the rest'}`,
   'review disable': () => 'Reviews are disabled',
   'review enable': () => 'Reviews are enabled',
   'revocation create': (_, { id }) => `Created revocation ${id}`,
@@ -94,25 +94,26 @@ const CONFIRMATIONS: Readonly<Record<string, ConfirmationFormatter>> = {
     `Created enrollment ${enrollmentId} of service ${id}; a host's key is ${key_prefix} followed by its token`,
   'service unenrol': ({ id, enrolment }) => `Deleted enrollment ${enrolment} of service ${id}`,
   'subscription delete': ({ service }) => `Deleted the subscription of ${service}`,
-  'subscription set': ({ service }, { events }) => `Service ${service} now receives ${textOf(events)}`,
+  'subscription set': ({ service }, { events }) => `Service ${service} now receives ${formatValue(events)}`,
   'task create': ({ template }, { id }) => `Created task ${id} from template ${template}`,
   'task delete': ({ id }) => `Deleted task ${id}`,
   'task state': ({ id }, { state }) => `Task ${id} is now in the state ${state}`,
   'task token': ({ id }) => `Created a token for task ${id}`,
   'technique delete': (_, { path }) => `Deleted ${path}`,
   'technique init': (_, { repository, new_hooks: hooks }) =>
-    `Set up ${repository} (new hooks: ${textOf(hooks)})`,
+    `Set up ${repository} (new hooks: ${formatValue(hooks)})`,
   'technique write': (_, { action, path }) => `${action === 'create' ? 'Created' : 'Updated'} ${path}`,
   'template create': ({ id }) => `Created template ${id}`,
   'template delete': ({ id }) => `Deleted template ${id}`,
   'template set': ({ id }) => `Saved template ${id}`,
-  'token create': (_, token) => `Created token ${token.id} for ${token.sub} as ${rolesText(token as Grants)}`,
+  'token create': (_, token) =>
+    `Created token ${token.id} for ${token.sub} as ${formatRoles(token as Grants)}`,
   'token delete': ({ id }) => `Deleted token ${id}`,
 };
 
-export function confirmationOf(
+export function getConfirmationFormatter(
   { path }: Command,
-  { args }: Given,
+  { args }: CommandInput,
 ): ((response: ValueObject) => string) | undefined {
   const format = CONFIRMATIONS[path.join(' ')];
   return format && ((response) => format(args, response));

@@ -9,7 +9,7 @@ const NUMBER = /^-\d+(?:\.\d+)?$/u;
  * Formats one CSV row (RFC 4180). Formulas get a leading apostrophe, and the `-` that tables show for empty cells is
  * dropped.
  */
-export function csvLine(cells: readonly string[]): string {
+export function formatCsvLine(cells: readonly string[]): string {
   return cells
     .map((cell) => (cell === '-' ? '' : cell))
     .map((cell) => (FORMULA.test(cell) && !NUMBER.test(cell) ? `'${cell}` : cell))
@@ -17,7 +17,7 @@ export function csvLine(cells: readonly string[]): string {
     .join(',');
 }
 
-/** Removes the apostrophe that csvLine puts before a formula. */
-export function unguard(cell: string): string {
+/** Removes the apostrophe that formatCsvLine puts before a formula. */
+export function removeFormulaGuard(cell: string): string {
   return cell.startsWith("'") && FORMULA.test(cell) ? cell.slice(1) : cell;
 }

@@ -1,14 +1,14 @@
 // Shows one record to a person. Scripts get the API's fields instead.
 import { ColonnadeError } from '@colonnade/contracts';
-import { isMapping, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { isMapping, stringifyOrdered, type Value, type ValueObject } from '@colonnade/value';
 import { escapeLine } from './escape.ts';
 import type { Output } from './output.ts';
-import { timeText } from './times.ts';
+import { formatTime } from './times.ts';
 
 type LabeledValues = Readonly<Record<string, Value | undefined>>;
 
 /** Everything is printed in the order given. Undefined fields, undefined blocks and empty tables are left out. */
-export type Description = {
+export type RecordDescription = {
   sentences?: readonly string[];
   fields?: LabeledValues;
   /** Text with several lines, such as YAML, by its heading. */
@@ -17,12 +17,12 @@ export type Description = {
   tables?: readonly (readonly LabeledValues[])[];
 };
 
-export async function printDescription(out: Output, description: Description): Promise<void> {
+export async function printDescription(out: Output, description: RecordDescription): Promise<void> {
   const { sentences = [], fields = {}, blocks = {}, tables = [] } = description;
   for (const sentence of sentences) await out.line(escapeLine(sentence));
   const definedFields = Object.entries(fields).filter(([, value]) => value !== undefined);
   await out.fields(
-    definedFields.map(([label, value]) => [label, plainText(value)]),
+    definedFields.map(([label, value]) => [label, formatPlainText(value)]),
     { wraps: true },
   );
   for (const [heading, text] of Object.entries(blocks)) {
@@ -35,7 +35,7 @@ export async function printDescription(out: Output, description: Description): P
     await out.line('');
     const columns = Object.keys(rows[0]).map((title) => ({
       title,
-      of: (row: LabeledValues) => plainText(row[title]),
+      of: (row: LabeledValues) => formatPlainText(row[title]),
     }));
     await out.table(columns).add(rows, { isComplete: true });
   }
@@ -49,21 +49,21 @@ export function describeRecord({
   clock: _clock,
   etag: _etag,
   ...rest
-}: ValueObject): Description {
+}: ValueObject): RecordDescription {
   const otherFields = Object.entries(rest).map(([key, value]) => [
     toLabel(key.replace(/_at$/u, '')),
-    key.endsWith('_at') && typeof value === 'string' ? timeText(value) : value,
+    key.endsWith('_at') && typeof value === 'string' ? formatTime(value) : value,
   ]);
   return { fields: { name, id, state, ...Object.fromEntries(otherFields) } };
 }
 
 /** Formats a setting without JSON's punctuation. It hides types, so it is not for a pillar's value. */
-export function plainText(value: Value | undefined): string {
+export function formatPlainText(value: Value | undefined): string {
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   if (typeof value === 'string' || value === undefined || value === null) return value || '-';
-  if (Array.isArray(value)) return value.map(plainText).join(', ') || '-';
-  if (!isMapping(value)) return orderedText(value);
-  const parts = Object.entries(value).map(([key, member]) => `${toLabel(key)}: ${plainText(member)}`);
+  if (Array.isArray(value)) return value.map(formatPlainText).join(', ') || '-';
+  if (!isMapping(value)) return stringifyOrdered(value);
+  const parts = Object.entries(value).map(([key, member]) => `${toLabel(key)}: ${formatPlainText(member)}`);
   return parts.join('; ') || '-';
 }
 
@@ -72,12 +72,12 @@ function toLabel(key: string): string {
 }
 
 /** Leaves an empty list out of a description. */
-export function ifAny<T>(list: T[] | undefined): T[] | undefined {
+export function undefinedIfEmpty<T>(list: T[] | undefined): T[] | undefined {
   return list?.length ? list : undefined;
 }
 
 /** Waits for details that only a person gets. The command works without them, so a failure is only a warning. */
-export async function readDetails<T>(
+export async function awaitOptionalDetails<T>(
   out: Output,
   label: string,
   request: Promise<T>,

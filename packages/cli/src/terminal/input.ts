@@ -11,19 +11,25 @@ import {
   describeOmission,
   describeRespelling,
   describeValue,
+  findMarkerTags,
+  getNameWarning,
   isMapping,
+  type ParsedInput,
+  parseUserInput,
   type Respelling,
-  readTyped,
-  type Typed,
-  tagsIn,
   type Value,
   ValueError,
-  warnAboutName,
 } from '@colonnade/value';
-import { isInSecret, markerOf, markersIn, outlineOf, plainOf } from '@colonnade/value/outline';
+import {
+  createMarker,
+  isInSecret,
+  listMarkers,
+  outlineToValue,
+  valueToOutline,
+} from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
-import { refusal, refuseFile, usageError } from '../errors.ts';
-import { readPrivate } from '../host/profiles.ts';
+import { createFileErrorHandler, refusalError, usageError } from '../errors.ts';
+import { readPrivateFile } from '../host/profiles.ts';
 import type { Output } from './output.ts';
 import { ask, askHiddenTwice, canAsk } from './prompt.ts';
 import { checkTagsInText } from './tags-in-text.ts';
@@ -79,7 +85,7 @@ export async function readValue(
   { isSecret = false, mayBeEmpty: allowEmpty = false } = {},
 ): Promise<Value> {
   const { input, where: source } = await readRawInput(options, isSecret);
-  const format = formatNamedBy(options) ?? (isSecret ? 'text' : undefined);
+  const format = getRequestedFormat(options) ?? (isSecret ? 'text' : undefined);
   const parsed = parseInput(input, format, source);
   const { value, isEmpty } = parsed;
   if (typeof value === 'string' && Buffer.byteLength(value) > LIMITS.valueBytes) throw tooLargeError(source);
@@ -93,8 +99,8 @@ export async function readValue(
   const isText = format === 'text' || (format === undefined && !/^\s*"/u.test(String(input)));
   if (isText && typeof value === 'string' && !isSecret && options.as === undefined)
     checkTagsInText(out, source, value);
-  if (isSecret) warnOfRespellings(out, source, parsed, true);
-  else warnOfOutlineRespellings(out, source, parsed);
+  if (isSecret) warnAboutRespellings(out, source, parsed, true);
+  else warnAboutOutlineRespellings(out, source, parsed);
   const isNewlineStripped =
     format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
   if (isNewlineStripped && source === options['value-file'])
@@ -116,12 +122,12 @@ async function readRawInput({ value, 'value-file': file }: ValueOptions, isSecre
 }
 
 /** Returns the format given by --as or by the file extension. */
-export function formatNamedBy({ as, 'value-file': file = '' }: ValueOptions): FormatName | undefined {
-  return (as as FormatName | undefined) ?? formatOfFile(file);
+export function getRequestedFormat({ as, 'value-file': file = '' }: ValueOptions): FormatName | undefined {
+  return (as as FormatName | undefined) ?? inferFileFormat(file);
 }
 
 /** Infers a format from a file extension, ignoring case. Returns undefined for an unknown extension. */
-export function formatOfFile(file: string): FormatName | undefined {
+export function inferFileFormat(file: string): FormatName | undefined {
   if (/\.(?:json|jsonl|ndjson)$/iu.test(file)) return 'json';
   if (/\.ya?ml$/iu.test(file)) return 'yaml';
   return /\.txt$/iu.test(file) ? 'text' : undefined;
@@ -132,28 +138,28 @@ export function formatOfFile(file: string): FormatName | undefined {
  * @param format undefined to try JSON and fall back to text
  * @throws ColonnadeError `value_invalid` | `too_large`
  */
-function parseInput(input: string | Buffer, format: FormatName | undefined, source: string): Typed {
+function parseInput(input: string | Buffer, format: FormatName | undefined, source: string): ParsedInput {
   const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
   if (format === 'binary') return readBytes(Buffer.from(input), source);
   try {
-    const parsed = readTyped(input, format === undefined ? asJsonOrText : FORMATS[format], limits);
-    return format === 'yaml' ? parsed : { ...parsed, value: outlineOf(parsed.value) };
+    const parsed = parseUserInput(input, format === undefined ? asJsonOrText : FORMATS[format], limits);
+    return format === 'yaml' ? parsed : { ...parsed, value: valueToOutline(parsed.value) };
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     if (Buffer.byteLength(input) > limits.maxBytes) throw tooLargeError(source);
     if (!isUtf8(Buffer.from(input)))
       throw toInvalidValueError(error, source, ' (to store its bytes: --as binary)');
-    if (format !== 'yaml' && tagsIn(String(input)).length > 0)
+    if (format !== 'yaml' && findMarkerTags(String(input)).length > 0)
       throw toInvalidValueError(error, source, ' (for YAML with tags: --as yaml; for plain text: --as text)');
     const couldBeText = format !== 'yaml' && (error.code === 'syntax' || error.code === 'number_range');
     throw toInvalidValueError(error, source, couldBeText ? ' (for plain text: --as text)' : '');
   }
 }
 
-function readBytes(bytes: Buffer, source: string): Typed {
+function readBytes(bytes: Buffer, source: string): ParsedInput {
   const base64 = bytes.toString('base64');
   if (base64.length > LIMITS.valueBytes) throw tooLargeError(`${source}, in base64,`);
-  return { value: markerOf('!binary', base64), respellings: [], isEmpty: bytes.length === 0 };
+  return { value: createMarker('!binary', base64), respellings: [], isEmpty: bytes.length === 0 };
 }
 
 function tooLargeError(source: string): ColonnadeError {
@@ -164,10 +170,10 @@ function tooLargeError(source: string): ColonnadeError {
 }
 
 /** Warns about each scalar that will not be stored as written, and about anything that YAML dropped from a secret. */
-export function warnOfRespellings(
+export function warnAboutRespellings(
   out: NoteWriter,
   source: string,
-  { respellings, omissions = [] }: Pick<Typed, 'respellings' | 'omissions'>,
+  { respellings, omissions = [] }: Pick<ParsedInput, 'respellings' | 'omissions'>,
   isSecret: boolean | 'perhaps',
 ): void {
   const findings = [...(isSecret === true ? omissions : []), ...respellings];
@@ -181,26 +187,26 @@ export function warnOfRespellings(
     out.note(`warning: ${source}: ${findings.length - MAX_WARNINGS} more like this`);
 }
 
-/** Like `warnOfRespellings`, but for an outline, in which only the `!secret` fields are secret. */
-export function warnOfOutlineRespellings(
+/** Like `warnAboutRespellings`, but for an outline, in which only the `!secret` fields are secret. */
+export function warnAboutOutlineRespellings(
   out: NoteWriter,
   source: string,
-  { value, respellings, omissions = [] }: Typed,
+  { value, respellings, omissions = [] }: ParsedInput,
 ): void {
   const isSecret = ({ path }: Pick<Respelling, 'path'>) => isInSecret(value, path);
-  warnOfRespellings(
+  warnAboutRespellings(
     out,
     source,
     { respellings: respellings.filter((respelling) => !isSecret(respelling)) },
     false,
   );
-  warnOfRespellings(
+  warnAboutRespellings(
     out,
     source,
     { respellings: respellings.filter(isSecret), omissions: omissions.filter(isSecret) },
     true,
   );
-  const [lookalike] = markersIn(plainOf(value) ?? null);
+  const [lookalike] = listMarkers(outlineToValue(value) ?? null);
   if (lookalike !== undefined)
     out.note(
       `warning: ${source}: the key "${lookalike.tag}" is stored as an ordinary, readable key; to create a marker, use a YAML tag`,
@@ -208,8 +214,8 @@ export function warnOfOutlineRespellings(
 }
 
 /** Warns about a name that could be mistaken for another. */
-export function warnOfName(out: NoteWriter, name: string): void {
-  const warning = warnAboutName(name);
+export function printNameWarning(out: NoteWriter, name: string): void {
+  const warning = getNameWarning(name);
   if (warning !== undefined) out.note(`warning: ${warning}`);
 }
 
@@ -235,19 +241,19 @@ export async function readNamedValues(
     const { value: document, ...findings } = parseDocument(file, text);
     if (!isMapping(document))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
-    warnOfRespellings(out, describeSource(file), findings, is_secret);
-    for (const name of Object.keys(document)) warnOfName(out, name);
+    warnAboutRespellings(out, describeSource(file), findings, is_secret);
+    for (const name of Object.keys(document)) printNameWarning(out, name);
     return Object.entries(document).map(([name, value]) => ({ name, value, is_secret }));
   };
   const plain = values === undefined ? [] : parseRows(values, await readInput(values), false);
   if (secrets === undefined) return plain;
-  const text = readPrivate(secrets, 'the secrets file');
+  const text = readPrivateFile(secrets, 'the secrets file');
   if (text === undefined) throw usageError(`${secrets} does not exist`);
   return [...plain, ...parseRows(secrets, text, true)];
 }
 
 /** Describes each saved secret without revealing it. */
-export function describeSecrets(out: NoteWriter, saved: readonly NamedValue[]): void {
+export function printSavedSecrets(out: NoteWriter, saved: readonly NamedValue[]): void {
   for (const { name, value } of saved.filter((entry) => entry.is_secret && !hasEncMarker(entry.value)))
     out.note(`the secret ${name} is saved: ${describeValue(value)}`);
 }
@@ -260,7 +266,7 @@ export function describeSecrets(out: NoteWriter, saved: readonly NamedValue[]): 
  */
 export async function readDocument(file: string, out?: NoteWriter): Promise<Value> {
   const { value, ...findings } = parseDocument(file, await readInput(file));
-  if (out !== undefined) warnOfRespellings(out, describeSource(file), findings, false);
+  if (out !== undefined) warnAboutRespellings(out, describeSource(file), findings, false);
   return value;
 }
 
@@ -274,12 +280,12 @@ export async function readTaggedDocument(
   text?: string,
 ): Promise<{ value: Value; isOutline: boolean }> {
   const { value } = parseDocument(file, text ?? (await readInput(file)), asOutlineYaml);
-  return { value, isOutline: formatOfFile(file) !== 'json' };
+  return { value, isOutline: inferFileFormat(file) !== 'json' };
 }
 
-function parseDocument(file: string, text: string | Buffer, yaml = asYaml): Typed {
+function parseDocument(file: string, text: string | Buffer, yaml = asYaml): ParsedInput {
   try {
-    return readTyped(text, formatOfFile(file) === 'json' ? asJson : yaml);
+    return parseUserInput(text, inferFileFormat(file) === 'json' ? asJson : yaml);
   } catch (error) {
     throw toInvalidValueError(error, file);
   }
@@ -297,7 +303,7 @@ function toInvalidValueError(error: unknown, source: string, hint = ''): unknown
 /** @param file a path, or `-` for standard input */
 async function readInput(file: string): Promise<Buffer> {
   if (file === '-') return await buffer(process.stdin);
-  return await readFile(file).catch(refuseFile(file));
+  return await readFile(file).catch(createFileErrorHandler(file));
 }
 
 /**
@@ -313,9 +319,9 @@ export async function readTextFile(file: string, maxMib = 64): Promise<string> {
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
   // UTF-16 without a byte order mark can pass as valid UTF-8 in which every other byte is NUL.
   if (encoding === undefined && (!isUtf8(bytes) || bytes.subarray(0, 2).includes(0)))
-    throw refusal(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
+    throw refusalError(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
   const text = new TextDecoder(encoding).decode(bytes);
   if (!text.includes('\0')) return text;
   const line = text.slice(0, text.indexOf('\0')).split(/\r\n?|\n/u).length;
-  throw refusal(`${name} has a NUL character in line ${line}; remove it`);
+  throw refusalError(`${name} has a NUL character in line ${line}; remove it`);
 }

@@ -28,7 +28,7 @@ export async function confirmLoss(out: Output, effect: SideEffect | undefined, y
  * @param list the list's display name
  * @param lostItems the items that are lost; by default, those missing from `after`
  */
-export function listChange(
+export function describeListChange(
   [owner, list]: readonly [owner: string, list: string],
   before: readonly string[],
   after: readonly string[],

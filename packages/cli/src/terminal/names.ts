@@ -9,7 +9,7 @@ const SYNONYMS: Readonly<Record<string, string>> = { parent: 'collection', to: '
 /**
  * Returns the kind of object that an argument or option refers to, named like its command group, such as `collection`.
  */
-export function kindOf({ path, args }: Command, field: string): string {
+export function getResourceKind({ path, args }: Command, field: string): string {
   if (field === 'id' && ['minion', 'inventory'].includes(path[0] ?? '')) return 'minion';
   const isCommandSubject = Object.keys(args)[0] === field && ['id', 'name'].includes(field);
   if (isCommandSubject) return path[1] === 'create' ? '' : (path[0] ?? '');
@@ -22,7 +22,7 @@ export function kindOf({ path, args }: Command, field: string): string {
  * fails.
  * @param filter narrows the long pillar and minion lists by name prefix and master
  */
-export async function namesOf(
+export async function fetchResourceNames(
   api: () => Api,
   commands: readonly Command[],
   kind: string,

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadCommands } from '../index.ts';
-import { parse } from './command-line.ts';
-import { nextStepOf } from './next-steps.ts';
+import { parseCommandLine } from './command-line.ts';
+import { getNextStepSuggester } from './next-steps.ts';
 
 async function getNextStep(line: string): Promise<string | undefined> {
-  const parsed = await parse(await loadCommands(), '0', line.split(' '));
+  const parsed = await parseCommandLine(await loadCommands(), '0', line.split(' '));
   const { command, given, globals } = parsed ?? assert.fail();
-  return nextStepOf(command, given, globals)({});
+  return getNextStepSuggester(command, given, globals)({});
 }
 
 test('the next step goes to the same installation', async () => {

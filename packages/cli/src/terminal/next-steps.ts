@@ -1,9 +1,9 @@
 import type { ValueObject } from '@colonnade/value';
-import type { Command, Given } from '../command.ts';
-import type { Chosen } from '../host/profiles.ts';
+import type { Command, CommandInput } from '../command.ts';
+import type { ProfileSelection } from '../host/profiles.ts';
 
 type NextStepSuggester = (
-  input: Given['args'] & Given['options'],
+  input: CommandInput['args'] & CommandInput['options'],
   response: ValueObject,
 ) => string | undefined;
 
@@ -58,17 +58,17 @@ const NEXT_STEPS: Readonly<Record<string, NextStepSuggester>> = {
   },
 };
 
-export function nextStepOf(
+export function getNextStepSuggester(
   { path }: Command,
-  { args, options }: Given,
-  { profile, url }: Chosen,
+  { args, options }: CommandInput,
+  { profile, url }: ProfileSelection,
 ): (response: ValueObject) => string | undefined {
   // Without these options, the step would go to the default installation.
   const selectionFlags = Object.entries({ profile, url }).flatMap(([name, value]) =>
     value === undefined ? [] : `--${name} ${quote(value)}`,
   );
   return (response) => {
-    const step = NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as Given['args'], response);
+    const step = NEXT_STEPS[path.join(' ')]?.({ ...options, ...args } as CommandInput['args'], response);
     return step === undefined || step.startsWith('colonnade login ')
       ? step
       : [step, ...selectionFlags].join(' ');

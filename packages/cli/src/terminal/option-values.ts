@@ -26,7 +26,7 @@ function parseInstant(text: string): number {
  * or `7d`.
  * @throws ColonnadeError `misconfigured` naming the option
  */
-export function timeOf(option: string, text: string | undefined, nowMs: number): string | undefined {
+export function parseTimeOption(option: string, text: string | undefined, nowMs: number): string | undefined {
   if (text === undefined) return undefined;
   const [, count, unit] = /^(\d{1,6})([smhdw])$/u.exec(text) ?? [];
   const ms = count === undefined ? parseInstant(text) : nowMs - Number(count) * (UNIT_MS[unit ?? ''] ?? 0);
@@ -38,8 +38,8 @@ export function timeOf(option: string, text: string | undefined, nowMs: number):
  * Parses a clock value, or any time that timeOf accepts, into the form that the API expects.
  * @throws ColonnadeError `misconfigured`
  */
-export function momentOf(option: string, text: string): bigint | string {
-  return /^\d{1,15}$/u.test(text) ? BigInt(text) : (timeOf(option, text, Date.now()) ?? '');
+export function parseClockOrTime(option: string, text: string): bigint | string {
+  return /^\d{1,15}$/u.test(text) ? BigInt(text) : (parseTimeOption(option, text, Date.now()) ?? '');
 }
 
 export const TIME_OPTIONS = {
@@ -48,7 +48,7 @@ export const TIME_OPTIONS = {
 } as const;
 
 /** @throws ColonnadeError `misconfigured` */
-export function countOf(option: string, text: string, min = 1, max?: number): number {
+export function parseIntegerOption(option: string, text: string, min = 1, max?: number): number {
   const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= (max ?? value)) return value;
   // An uppercase name is an environment variable.
@@ -61,7 +61,7 @@ export function countOf(option: string, text: string, min = 1, max?: number): nu
  * Converts a number of seconds, a span such as `8h`, or an end time into seconds for the API.
  * @throws ColonnadeError `misconfigured`
  */
-export function secondsIfGiven(option: string, text: string | undefined): bigint | undefined {
+export function parseOptionalSeconds(option: string, text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined;
   const [, count = '', unit = 's'] = /^([1-9]\d{0,8})([smhdw])?$/u.exec(text) ?? [];
   if (count !== '') return (BigInt(count) * BigInt(UNIT_MS[unit] ?? 0)) / 1000n;
@@ -77,17 +77,17 @@ export function secondsIfGiven(option: string, text: string | undefined): bigint
  * Converts a span such as `30d` to seconds. It needs a unit, because `30` was hardly meant as seconds.
  * @throws ColonnadeError `misconfigured`
  */
-export function spanOf(option: string, text: string): string {
-  if (/^[1-9]\d{0,3}[smhdw]$/u.test(text)) return String(secondsIfGiven(option, text));
+export function parseSpanSeconds(option: string, text: string): string {
+  if (/^[1-9]\d{0,3}[smhdw]$/u.test(text)) return String(parseOptionalSeconds(option, text));
   throw usageError(`--${option}: "${text}" is not a span such as 12h, 30d or 8w`);
 }
 
 /** The values of a repeatable option, or undefined if it was not given. */
-export function listIfGiven(texts: readonly string[]): string[] | undefined {
+export function toOptionalList(texts: readonly string[]): string[] | undefined {
   return texts.length === 0 ? undefined : [...texts];
 }
 
-export function given(fields: Readonly<Record<string, Value | undefined>>): ValueObject {
+export function omitUndefined(fields: Readonly<Record<string, Value | undefined>>): ValueObject {
   const definedFields = Object.entries(fields).filter(
     (field): field is [string, Value] => field[1] !== undefined,
   );

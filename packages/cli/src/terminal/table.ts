@@ -1,6 +1,6 @@
 import { escapeLine } from './escape.ts';
 import { textWidth } from './text-width.cjs';
-import { ageText, toSecond } from './times.ts';
+import { formatAge, truncateToSecond } from './times.ts';
 
 export type Column<Row> = {
   title: string;
@@ -19,7 +19,7 @@ export type TableStyle = {
 };
 
 /** `isComplete` means that these are all of the rows, so a narrow terminal may drop a column that none of them uses. */
-export type Part = { isComplete?: boolean };
+export type TableRenderOptions = { isComplete?: boolean };
 
 const GAP = '  ';
 /** The minimum width of a truncated column. */
@@ -71,7 +71,7 @@ export function createTable<Row>(columns: readonly Column<Row>[], style: TableSt
     style.width === undefined ? of(row) : formatTimeCell(title, of(row));
   return {
     /** Formats rows as lines. The first call also returns the header. */
-    render(rows: readonly Row[], { isComplete = false }: Part = {}): string[] {
+    render(rows: readonly Row[], { isComplete = false }: TableRenderOptions = {}): string[] {
       const cells = rows.map((row) => columns.map((column) => escapeLine(formatCell(column, row))));
       const titles = columns.map((column) => column.title);
       const unused = isComplete
@@ -87,9 +87,9 @@ export function createTable<Row>(columns: readonly Column<Row>[], style: TableSt
 }
 
 function formatTimeCell(title: string, text: string): string {
-  if (EXACT_TIME_COLUMNS.includes(title)) return toSecond(text);
+  if (EXACT_TIME_COLUMNS.includes(title)) return truncateToSecond(text);
   // A generation's ID is a time.
-  return IDENTIFIER_COLUMNS.includes(title) ? text : ageText(text);
+  return IDENTIFIER_COLUMNS.includes(title) ? text : formatAge(text);
 }
 
 function measureColumns(rows: readonly (readonly string[])[]): number[] {
@@ -143,7 +143,7 @@ function computeLayout<Row>(
 
 function formatLine<Row>(cells: readonly string[], layout: readonly SizedColumn<Row>[]): string {
   const padded = layout.map(({ column, at, width, most }) => {
-    const text = Number.isFinite(most) ? clip(cells[at] ?? '', most) : (cells[at] ?? '');
+    const text = Number.isFinite(most) ? clipToWidth(cells[at] ?? '', most) : (cells[at] ?? '');
     const fill = ' '.repeat(Math.max(0, width - textWidth(text)));
     return column.align === 'right' ? fill + text : text + fill;
   });
@@ -154,7 +154,7 @@ function formatLine<Row>(cells: readonly string[], layout: readonly SizedColumn<
 let graphemes: Intl.Segmenter | undefined;
 
 /** Truncates text to a display width, ending it with an ellipsis if anything was cut. */
-export function clip(text: string, width: number): string {
+export function clipToWidth(text: string, width: number): string {
   if (textWidth(text) <= width) return text;
   graphemes ??= new Intl.Segmenter();
   let clipped = '';

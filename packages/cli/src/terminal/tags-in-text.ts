@@ -1,5 +1,5 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { tagsIn } from '@colonnade/value';
+import { findMarkerTags } from '@colonnade/value';
 import type { Output } from './output.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { Output } from './output.ts';
  * @throws ColonnadeError `value_invalid` for `!secret`
  */
 export function checkTagsInText(out: Pick<Output, 'note'>, source: string, text: string): void {
-  const tags = tagsIn(text);
+  const tags = findMarkerTags(text);
   const advice = 'use --as yaml to parse its tags, or --as text to keep it as text';
   if (tags.includes('!secret'))
     throw new ColonnadeError(

@@ -1,5 +1,5 @@
 /** The top-level commands, grouped by task, with everyday work first. */
-export const TASKS: Readonly<Record<string, readonly string[]>> = {
+export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'Work with pillars': ['pillar', 'explain', 'history', 'diff', 'minion', 'collection', 'scope', 'changes'],
   'Get started': ['start', 'login', 'logout', 'whoami', 'profile', 'master', 'completion'],
   'Review changes': ['pull', 'plan', 'apply', 'proposal', 'protection', 'schema', 'repository', 'review'],
@@ -21,15 +21,15 @@ export const TASKS: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-const COMMAND_ORDER = Object.values(TASKS).flat();
+const COMMAND_ORDER = Object.values(HELP_SECTIONS).flat();
 
 /** Returns the help section that lists a top-level command. */
-export function taskOf(word: string): string | undefined {
-  return Object.keys(TASKS).find((section) => TASKS[section]?.includes(word));
+export function findHelpSection(word: string): string | undefined {
+  return Object.keys(HELP_SECTIONS).find((section) => HELP_SECTIONS[section]?.includes(word));
 }
 
-/** Sorts commands in the order of `TASKS`. Those with the same first word keep their order. */
-export function sortByTask<T extends { path: readonly string[] }>(commands: readonly T[]): T[] {
+/** Sorts commands in the order of `HELP_SECTIONS`. Those with the same first word keep their order. */
+export function sortByHelpSection<T extends { path: readonly string[] }>(commands: readonly T[]): T[] {
   const rank = ({ path: [word = ''] }: T) => COMMAND_ORDER.indexOf(word);
   return commands.toSorted((a, b) => rank(a) - rank(b));
 }

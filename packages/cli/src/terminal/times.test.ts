@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ageText } from './times.ts';
+import { formatAge } from './times.ts';
 
 test('a time becomes an age, and other strings stay as they are', () => {
   const now = Date.parse('2026-06-01T12:00:00Z');
@@ -15,5 +15,5 @@ test('a time becomes an age, and other strings stay as they are', () => {
     ['2026-13-01T12:00:00Z'],
     ['12'],
   ] as const)
-    assert.equal(ageText(time, now), age);
+    assert.equal(formatAge(time, now), age);
 });

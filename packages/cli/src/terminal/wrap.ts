@@ -4,7 +4,7 @@ import { textWidth } from './text-width.cjs';
 const WORD = / *(?:"(?:[^"\\]|\\.)*"|`[^`]*`|colonnade (?:(?![.,;] ).)+|[^ ])+/gu;
 
 /** Breaks text at spaces. A word that is wider than `width` stays whole. */
-export function wrap(text: string, width: number): string[] {
+export function wrapText(text: string, width: number): string[] {
   if (textWidth(text) <= width) return [text];
   const lines: string[] = [];
   let line = '';

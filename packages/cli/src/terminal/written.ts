@@ -1,8 +1,14 @@
 // Tells a person what a write did, in a line or two.
-import { decodeTree, quantity, tolerant, type WriteOutcome, zWriteOutcome } from '@colonnade/contracts';
+import {
+  decodeTree,
+  formatQuantity,
+  toTolerantSchema,
+  type WriteOutcome,
+  zWriteOutcome,
+} from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
-import { describeCoverage, inlineText, viewChange, visibleName } from '@colonnade/value/changes';
-import { tagOf } from '@colonnade/value/outline';
+import { buildChangeView, describeCoverage, escapeName, formatInlineChange } from '@colonnade/value/changes';
+import { getMarkerTag } from '@colonnade/value/outline';
 import type { Session } from '../session.ts';
 import { escapeLine } from './escape.ts';
 
@@ -15,7 +21,7 @@ const MAX_CHANGES_CHARS = 140;
  * @param details lines that follow the sentence, such as a new credential. They are never wrapped.
  * @returns false if nothing was printed, because a script is reading or there is no sentence for this result
  */
-export async function tellWritten(
+export async function printWriteSummary(
   session: Session,
   response: ValueObject,
   details: readonly string[] = [],
@@ -24,7 +30,7 @@ export async function tellWritten(
   if (!session.isForPerson) return false;
   const outcomes = session.outcomes
     .splice(0)
-    .map((rawOutcome) => decodeTree(tolerant(zWriteOutcome), rawOutcome));
+    .map((rawOutcome) => decodeTree(toTolerantSchema(zWriteOutcome), rawOutcome));
   for (const outcome of outcomes) {
     await out.line(escapeLine(describeOutcome(outcome)));
     for (const warning of listWarnings(outcome)) out.note(`warning: ${warning}`);
@@ -46,15 +52,15 @@ function describeOutcome(outcome: WriteOutcome): string {
 
 function describeAction(outcome: WriteOutcome): string {
   const { verb, pillar, former: previous = pillar, changes } = outcome;
-  const [name, location] = [visibleName(pillar.name), formatLocation(pillar)];
+  const [name, location] = [escapeName(pillar.name), formatLocation(pillar)];
   if (verb === 'deleted') return `Deleted ${name} from ${location}`;
   if (verb === 'moved') return `Moved ${name} from ${formatLocation(previous)} to ${location}`;
-  if (verb === 'renamed') return `Renamed ${visibleName(previous.name)} to ${name} in ${location}`;
+  if (verb === 'renamed') return `Renamed ${escapeName(previous.name)} to ${name} in ${location}`;
   if (verb === 'rotated')
-    return `Rotated ${changes.map(({ path }) => visibleName(path)).join(', ')} in ${location}`;
+    return `Rotated ${changes.map(({ path }) => escapeName(path)).join(', ')} in ${location}`;
   if (outcome.former !== undefined)
     return `${verb === 'restored' ? 'Restored: ' : ''}${describeChanges(outcome, previous)} in ${location}`;
-  const value = changes[0] && viewChange(changes[0]).inline?.after;
+  const value = changes[0] && buildChangeView(changes[0]).inline?.after;
   const kind = pillar.is_whole_secret ? 'the secret ' : pillar.hidden ? 'the hidden pillar ' : '';
   return `${verb === 'restored' ? 'Restored' : 'Created'} ${kind}${name}${value ? ` = ${value}` : ''} in ${location}`;
 }
@@ -63,7 +69,7 @@ function describeChanges(
   { pillar, changes, changes_more: omittedCount }: WriteOutcome,
   previous: WrittenPillar,
 ): string {
-  const name = visibleName(pillar.name);
+  const name = escapeName(pillar.name);
   if (pillar.is_whole_secret)
     return `${name} ${previous.is_whole_secret ? '(secret replaced)' : 'is now a secret'}`;
   if (previous.is_whole_secret) return `${name} is no longer encrypted as a whole`;
@@ -79,14 +85,14 @@ function describeChanges(
 
 function describeChange(change: WriteOutcome['changes'][number]): string {
   const { before, after } = change;
-  const path = visibleName(change.path);
-  const view = viewChange(change);
+  const path = escapeName(change.path);
+  const view = buildChangeView(change);
   if (after === undefined) return `${path} removed`;
-  if (tagOf(after) === '!sealed' && tagOf(before) !== '!sealed')
+  if (getMarkerTag(after) === '!sealed' && getMarkerTag(before) !== '!sealed')
     return `${path} ${before === undefined ? 'added as' : 'is now'} a secret`;
   if (before === undefined)
     return `${path}${view.inline === undefined ? '' : ` = ${view.inline.after}`} added`;
-  if (inlineText(view) !== '') return `${path} ${inlineText(view)}`;
+  if (formatInlineChange(view) !== '') return `${path} ${formatInlineChange(view)}`;
   const count = (role: string) => view.lines.filter((line) => line.role === role).length;
   return `${path} changed (+${count('added')} -${count('removed')} lines)`;
 }
@@ -103,7 +109,7 @@ function describeAffected({ affected, pillar, verb }: WriteOutcome): string {
     isOwnCollection || affected.others
       ? undefined
       : describeCoverage({ ...affected, minions: [], new_minion: false });
-  return `, for ${covered ?? quantity(affected.count, 'minion')}`;
+  return `, for ${covered ?? formatQuantity(affected.count, 'minion')}`;
 }
 
 function listWarnings({ warnings, repository, pillar }: WriteOutcome): string[] {
@@ -118,5 +124,5 @@ function listWarnings({ warnings, repository, pillar }: WriteOutcome): string[] 
 function formatLocation({ tgt_type, tgt_id, pillarenv }: WrittenPillar): string {
   if (tgt_type === 'root') return pillarenv === 'base' ? 'base' : `environment ${pillarenv}`;
   if (tgt_type === 'collection') return tgt_id;
-  return tgt_type === 'minion' ? `minion ${visibleName(tgt_id)}` : pillarenv;
+  return tgt_type === 'minion' ? `minion ${escapeName(tgt_id)}` : pillarenv;
 }

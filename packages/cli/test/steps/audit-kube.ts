@@ -1,10 +1,10 @@
 import path from 'node:path';
-import type { Step } from '../support.ts';
+import type { CliStep } from '../support.ts';
 
 const POLICY = path.join(import.meta.dirname, '../../../../test/conformance/audit-policy/cloud-policy.yaml');
 
 /** Steps for Kubernetes audit events. They assume that the API server's log has already been imported. */
-export const AUDIT_KUBE_STEPS: readonly Step[] = [
+export const AUDIT_KUBE_STEPS: readonly CliStep[] = [
   {
     command: 'audit import',
     args: (context) => [context.kept.apiServerLog ?? '', '--dry-run'],

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Step, StepContext } from '../support.ts';
+import type { CliStep, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 const getExportPath = (context: StepContext) => path.join(context.dir, 'estate.yaml');
 
 /** Steps that export the estate to a file, import it, and find its contents again. */
-export const BULK_STEPS: readonly Step[] = [
+export const BULK_STEPS: readonly CliStep[] = [
   {
     command: 'export',
     args: (context) => ['--output-file', getExportPath(context)],

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Step } from '../support.ts';
+import type { CliStep } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 /** A pipe can't answer prompts, so it needs --yes. */
 const yesIfPiped = ({ mode }: { mode: string }) => (mode === 'pipe' ? ['--yes'] : []);
 
 /** Steps that create, show, change and delete collections, minions, masters and tokens. */
-export const ESTATE_STEPS: readonly Step[] = [
+export const ESTATE_STEPS: readonly CliStep[] = [
   {
     command: 'collection create',
     args: (context) => [context.own('shop'), '--name', 'Shops'],

@@ -1,12 +1,12 @@
 import path from 'node:path';
-import type { Step, StepContext } from '../support.ts';
+import type { CliStep, StepContext } from '../support.ts';
 
 const serviceArgs = (context: StepContext) => [context.own('billing')];
 const keyDir = (context: StepContext) => path.join(context.dir, context.own('billing'));
 const keyFileArgs = (context: StepContext) => ['--key-file', path.join(keyDir(context), 'key')];
 
 /** These steps run in order, on a stack with an exchange and one pillar. */
-export const EVENT_STEPS: readonly Step[] = [
+export const EVENT_STEPS: readonly CliStep[] = [
   { command: 'bus exchange', args: (context) => ['--dir', context.dir], shows: /key is in \S+exchange\.key/ },
   {
     command: 'service create',

@@ -1,4 +1,4 @@
-import type { Step, StepContext } from '../support.ts';
+import type { CliStep, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
@@ -6,7 +6,7 @@ const SECRET = 'correct horse battery staple';
 const NEXT_SECRET = 'another horse';
 
 /** Steps that follow a pillar through versions, restores, renames, moves and deletion. */
-export const HISTORY_STEPS: readonly Step[] = [
+export const HISTORY_STEPS: readonly CliStep[] = [
   {
     command: 'pillar create',
     args: (context) => [context.own('level'), '--root', '--value', '{"a":1,"b":1.0}'],

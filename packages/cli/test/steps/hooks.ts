@@ -1,12 +1,12 @@
-import type { Step } from '../support.ts';
+import type { CliStep } from '../support.ts';
 
-export const HOOK = '20-say';
+export const HOOK_NAME = '20-say';
 const MINION_ARGS = ['--master', 'salt', '--minion', 'web-1'];
 
 /**
  * Steps for hooks and generations. They need the master `salt` with the minion `web-1`, a hook, and two generations.
  */
-export const HOOK_STEPS: readonly Step[] = [
+export const HOOK_STEPS: readonly CliStep[] = [
   {
     command: 'hooks list',
     args: () => [],

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { VERSION } from '@colonnade/service-kit/version';
-import type { Step, StepContext } from '../support.ts';
+import type { CliStep, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
@@ -14,7 +14,7 @@ const getIsolatedEnv = ({ dir }: StepContext) => ({
 });
 
 /** Steps for profiles, status, the audit log and the stores. */
-export const OPERATE_STEPS: readonly Step[] = [
+export const OPERATE_STEPS: readonly CliStep[] = [
   {
     command: 'login',
     args: (context) => [

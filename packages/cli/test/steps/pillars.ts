@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Step, StepContext } from '../support.ts';
+import type { CliStep, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
@@ -22,7 +22,7 @@ function writeChangesFile(context: StepContext): string {
 }
 
 /** Steps for plain and secret pillars in base, which also use the stack's collection and minion. */
-export const PILLAR_STEPS: readonly Step[] = [
+export const PILLAR_STEPS: readonly CliStep[] = [
   {
     command: 'pillar create',
     args: (context) => [context.own('motd'), '--root', '--value', '{"big":9007199254740993,"ratio":1.0}'],

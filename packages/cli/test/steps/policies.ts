@@ -1,4 +1,4 @@
-import type { Step, StepContext } from '../support.ts';
+import type { CliStep, StepContext } from '../support.ts';
 
 const repositoryArgs = ({ dir }: StepContext) => ['--repository', dir];
 const getTechniqueId = ({ own }: StepContext) => `${own('motd')}/1.0`;
@@ -7,7 +7,7 @@ const getTechniqueId = ({ own }: StepContext) => `${own('motd')}/1.0`;
  * Steps for techniques, directives and rules. They need `motd/`, `returns.json`, and the minions `web-1` and `db-1` on
  * the master `salt`.
  */
-export const POLICY_STEPS: readonly Step[] = [
+export const POLICY_STEPS: readonly CliStep[] = [
   { command: 'technique init', args: repositoryArgs, shows: /post\.write_technique\.commit/ },
   {
     command: 'technique write',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Step, StepContext } from '../support.ts';
+import type { CliStep, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIfPiped = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
@@ -16,7 +16,7 @@ export const TASK_FILES: Readonly<Record<string, string>> = {
 };
 
 /** Steps for a template, a user's saved defaults, and a task from start to finish. */
-export const TASK_STEPS: readonly Step[] = [
+export const TASK_STEPS: readonly CliStep[] = [
   {
     command: 'template create',
     args: (context) => [context.own('deploy'), '--schema', getSharedPath(context, 'schema.json')],

@@ -1,7 +1,7 @@
-import type { Step } from '../support.ts';
+import type { CliStep } from '../support.ts';
 
 /** Steps that query tls-rotator. They need one working IngressTLS and one paused one. */
-export const TLS_STEPS: readonly Step[] = [
+export const TLS_STEPS: readonly CliStep[] = [
   {
     command: 'tls status',
     args: () => [],

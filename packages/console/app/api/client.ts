@@ -1,24 +1,30 @@
 import { inferReason } from '@colonnade/api-client/legacy-reasons';
-import { type OperationOf, type Request, toHttpRequest } from '@colonnade/api-client/operations';
-import type { ErrorDetails, ErrorReason, OperationName, Permission, Problem } from '@colonnade/contracts';
-import { orderedText, parseValue, type Value } from '@colonnade/value/json';
+import { type OperationByName, type OperationRequest, toHttpRequest } from '@colonnade/api-client/operations';
+import type {
+  ErrorDetails,
+  ErrorReason,
+  OperationName,
+  Permission,
+  ProblemDocument,
+} from '@colonnade/contracts';
+import { parseValue, stringifyOrdered, type Value } from '@colonnade/value/json';
 import { signal } from '@preact/signals';
 import type { z } from 'zod';
 
 /** A response in which the API's own integers, such as counts, have been converted to numbers. */
-export type Answer<N extends OperationName> = z.output<OperationOf<N>['answer']>;
-export type Item<N extends OperationName> = Answer<N> extends { items: (infer T)[] } ? T : never;
+export type ApiResponse<N extends OperationName> = z.output<OperationByName<N>['answer']>;
+export type ListItem<N extends OperationName> = ApiResponse<N> extends { items: (infer T)[] } ? T : never;
 
 /** A failed request. The status is 0 if there was no response. */
 export class ApiError extends Error {
   readonly status: number;
   readonly requestId: string | undefined;
   readonly field: string | undefined;
-  readonly code: Problem['code'] | undefined;
+  readonly code: ProblemDocument['code'] | undefined;
   readonly reason: string | undefined;
-  readonly details: Problem['details'];
+  readonly details: ProblemDocument['details'];
 
-  constructor(status: number, message: string, problem: Partial<Problem> = {}) {
+  constructor(status: number, message: string, problem: Partial<ProblemDocument> = {}) {
     super(message);
     this.status = status;
     this.requestId = problem.instance?.replace('urn:uuid:', '');
@@ -30,42 +36,45 @@ export class ApiError extends Error {
 }
 
 /** Returns the error's details if it is an ApiError with the given reason. */
-export function detailsOf<R extends ErrorReason>(error: unknown, reason: R): ErrorDetails<R> | undefined {
+export function getErrorDetails<R extends ErrorReason>(
+  error: unknown,
+  reason: R,
+): ErrorDetails<R> | undefined {
   if (!(error instanceof ApiError) || error.reason !== reason) return undefined;
   return (error.details ?? {}) as ErrorDetails<R>;
 }
 
 /** The token is held only in this variable. If it is unset, requests rely on the cookie. */
 let token: string | undefined;
-export const user = signal<Answer<'GET /whoami'> | undefined>(undefined);
+export const user = signal<ApiResponse<'GET /whoami'> | undefined>(undefined);
 /** A message for the sign-in screen that explains why the user has to sign in. */
 export const signInNote = signal('');
 
-export function setUser(identity: Answer<'GET /whoami'>, newToken?: string): void {
+export function setUser(identity: ApiResponse<'GET /whoami'>, newToken?: string): void {
   token = newToken;
   signInNote.value = '';
   user.value = identity;
 }
 
-export function forgetToken(): void {
+export function clearToken(): void {
   token = undefined;
 }
 
-export function forgetUser(note = ''): void {
-  forgetToken();
+export function clearUser(note = ''): void {
+  clearToken();
   signInNote.value = note;
   user.value = undefined;
 }
 
 /** Whether the user has a permission anywhere. The API decides for each target. */
-export function may(permission: Permission): boolean {
+export function hasPermission(permission: Permission): boolean {
   return user.value?.permissions.includes(permission) ?? false;
 }
 
 /**
  * Whether the user may read the whole estate. Check this first, so that denied requests don't clutter the audit log.
  */
-export function seesEstate(): boolean {
+export function canReadEstate(): boolean {
   return (user.value?.roles.length ?? 0) > 0;
 }
 
@@ -79,26 +88,26 @@ export function withReason(reason: string, headers: Record<string, string> = {})
 }
 
 /** Calls an operation of pillar-api. @throws ApiError */
-export async function call<N extends OperationName>(
+export async function callApi<N extends OperationName>(
   name: N,
-  request: Request<N> & { signal?: AbortSignal } = {},
-): Promise<Answer<N>> {
+  request: OperationRequest<N> & { signal?: AbortSignal } = {},
+): Promise<ApiResponse<N>> {
   const { method, path, body, headers } = toHttpRequest(name, request);
-  const response = await send(path, {
+  const response = await sendRequest(path, {
     method,
-    body: body === undefined ? undefined : orderedText(body),
+    body: body === undefined ? undefined : stringifyOrdered(body),
     headers: { ...(body === undefined ? {} : { 'content-type': 'application/json' }), ...headers },
     signal: request.signal,
   });
   const text = await response.text().catch(throwNoResponse);
-  return (text === '' ? undefined : convertBigInts(parseValue(text))) as Answer<N>;
+  return (text === '' ? undefined : convertBigInts(parseValue(text))) as ApiResponse<N>;
 }
 
 /**
  * Sends a request with the token or the cookie, and signs the user out if it gets a 401.
  * @throws ApiError
  */
-export async function send(path: string, init: RequestInit): Promise<Response> {
+export async function sendRequest(path: string, init: RequestInit): Promise<Response> {
   const bearer = token === undefined ? undefined : { authorization: `Bearer ${token}` };
   const headers = { 'colonnade-console': location.origin, ...bearer, ...init.headers };
   // Under the page's `no-referrer` policy, some browsers send `Origin: null`.
@@ -106,10 +115,10 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
     throwNoResponse,
   );
   if (response.ok) return response;
-  if (response.status === 401 && user.peek()) forgetUser('Your token has expired or was revoked.');
-  const errorBody: Partial<Problem> = await response.json().catch(() => ({}));
+  if (response.status === 401 && user.peek()) clearUser('Your token has expired or was revoked.');
+  const errorBody: Partial<ProblemDocument> = await response.json().catch(() => ({}));
   const { detail = `HTTP status ${response.status}` } = errorBody;
-  const problem: Partial<Problem> =
+  const problem: Partial<ProblemDocument> =
     errorBody.reason === undefined ? { ...errorBody, ...inferReason(detail) } : errorBody;
   // The summary leaves out advice about flags and requests, which a console user cannot follow.
   throw new ApiError(response.status, String(problem.details?.summary ?? detail), problem);

@@ -1,32 +1,35 @@
 // Writes to collections and memberships. Each write succeeds only against the version that the user saw.
 import type { CollectionRule } from '@colonnade/contracts';
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
-import { showName } from '@colonnade/value/json';
-import { ApiError, call, hasStatus, type Item, withReason } from './client.ts';
+import { formatName } from '@colonnade/value/json';
+import { ApiError, callApi, hasStatus, type ListItem, withReason } from './client.ts';
 import { refresh } from './load.ts';
-import { type Subject, write } from './write.ts';
+import { submitWrite, type WriteTarget } from './write.ts';
 
-export type Collection = Item<'GET /collections'>;
-export type Minion = Item<'GET /minions'>;
-export type Inventory = Item<'GET /inventories'>;
+export type Collection = ListItem<'GET /collections'>;
+export type Minion = ListItem<'GET /minions'>;
+export type Inventory = ListItem<'GET /inventories'>;
 /** The fields of a collection that a user can set. A collection without a parent is at the top level. */
-export type Placement = Pick<Collection, 'name' | 'parent_id'>;
+export type CollectionFields = Pick<Collection, 'name' | 'parent_id'>;
 
-/** @throws the errors of `write` */
-export function createCollection(body: Placement & { id: string }, reason: string): Promise<Collection> {
+/** @throws the errors of `submitWrite` */
+export function createCollection(
+  body: CollectionFields & { id: string },
+  reason: string,
+): Promise<Collection> {
   // The new collection belongs to the repository that owns its parent.
   const target = { ...toWriteTarget(body), pillarenv: collectionEnv(body.parent_id ?? body.id) };
-  return write('POST /collections', { body }, target, reason);
+  return submitWrite('POST /collections', { body }, target, reason);
 }
 
-/** @throws the errors of `write`; 412 if there is a newer version */
-export function changeCollection(
+/** @throws the errors of `submitWrite`; 412 if there is a newer version */
+export function updateCollection(
   collection: Collection,
-  body: Partial<Placement>,
+  body: Partial<CollectionFields>,
   reason = '',
 ): Promise<Collection> {
   const target = toWriteTarget(collection);
-  return write(
+  return submitWrite(
     'PATCH /collections/:id',
     { ...buildConditionalRequest(collection), body },
     target,
@@ -34,17 +37,17 @@ export function changeCollection(
   ).catch(explainConcurrentChange(target));
 }
 
-/** @throws the errors of `write`; 412 if there is a newer version */
+/** @throws the errors of `submitWrite`; 412 if there is a newer version */
 export async function deleteCollection(collection: Collection, reason = ''): Promise<void> {
   const target = toWriteTarget(collection);
-  await write('DELETE /collections/:id', buildConditionalRequest(collection), target, reason).catch(
+  await submitWrite('DELETE /collections/:id', buildConditionalRequest(collection), target, reason).catch(
     explainConcurrentChange(target),
   );
 }
 
 /**
  * Sets or removes the membership rule.
- * @throws the errors of `write`; 412 if there is a newer version
+ * @throws the errors of `submitWrite`; 412 if there is a newer version
  */
 export function saveRule(
   collection: Collection,
@@ -54,8 +57,8 @@ export function saveRule(
   const target = toWriteTarget(collection);
   const saving =
     rule === undefined
-      ? write('DELETE /collections/:id/rule', buildConditionalRequest(collection), target, reason)
-      : write(
+      ? submitWrite('DELETE /collections/:id/rule', buildConditionalRequest(collection), target, reason)
+      : submitWrite(
           'PUT /collections/:id/rule',
           { ...buildConditionalRequest(collection), body: rule },
           target,
@@ -66,43 +69,43 @@ export function saveRule(
 
 /**
  * Sets the minion's explicit memberships, or registers the minion if no ETag is given.
- * @throws the errors of `write`; 412 if there is a newer version or the minion is already registered
+ * @throws the errors of `submitWrite`; 412 if there is a newer version or the minion is already registered
  */
 export function saveMemberships(
   { master, id, etag }: { master: string; id: string; etag?: string },
   collections: readonly string[],
   reason = '',
 ): Promise<Minion> {
-  const target = { pillarenv: minionEnv(id, master), what: `the minion ${showName(id)}` };
+  const target = { pillarenv: minionEnv(id, master), what: `the minion ${formatName(id)}` };
   const headers: Record<string, string> = etag ? { 'if-match': etag } : { 'if-none-match': '*' };
   const request = { params: { master, id }, headers, body: { collections: [...collections] } };
-  return write('PUT /masters/:master/minions/:id', request, target, reason).catch(
+  return submitWrite('PUT /masters/:master/minions/:id', request, target, reason).catch(
     etag ? explainConcurrentChange(target) : explainOutdated(`${target.what} is already registered`),
   );
 }
 
 /** Deletes the inventory of a pending minion. @throws ApiError, 412 if there is a newer version */
-export async function refusePending(inventory: Inventory, reason: string): Promise<void> {
+export async function rejectPendingMinion(inventory: Inventory, reason: string): Promise<void> {
   const params = { master: inventory.master, id: inventory.minion_id };
   // Accepting a minion does not change its inventory's ETag, so check the state separately.
-  const { state } = await call('GET /masters/:master/minions/:id/inventory', { params });
+  const { state } = await callApi('GET /masters/:master/minions/:id/inventory', { params });
   if (state === 'accepted')
-    throw refreshAndCreateError(`someone else has already accepted ${showName(params.id)}`);
+    throw refreshAndCreateError(`someone else has already accepted ${formatName(params.id)}`);
   const headers = withReason(reason, { 'if-match': inventory.etag });
-  await call('DELETE /masters/:master/minions/:id/inventory', { params, headers }).catch(
-    explainOutdated(`${showName(params.id)} has sent a newer inventory`),
+  await callApi('DELETE /masters/:master/minions/:id/inventory', { params, headers }).catch(
+    explainOutdated(`${formatName(params.id)} has sent a newer inventory`),
   );
 }
 
-function toWriteTarget({ id }: { id: string }): Subject {
-  return { pillarenv: collectionEnv(id), what: `the collection ${showName(id)}` };
+function toWriteTarget({ id }: { id: string }): WriteTarget {
+  return { pillarenv: collectionEnv(id), what: `the collection ${formatName(id)}` };
 }
 
 function buildConditionalRequest({ id, etag }: Collection) {
   return { params: { id }, headers: { 'if-match': etag } };
 }
 
-function explainConcurrentChange({ what }: Subject): (error: unknown) => never {
+function explainConcurrentChange({ what }: WriteTarget): (error: unknown) => never {
   return explainOutdated(
     `someone else changed ${what} in the meantime. Review the current version and try again`,
   );

@@ -1,5 +1,5 @@
 // Handles the redirect to the OpenID Connect issuer and back.
-import { call } from './client.ts';
+import { callApi } from './client.ts';
 
 /** The state that the tab keeps in sessionStorage during the redirect. */
 type PendingSignIn = { state: string; verifier: string; screen: string };
@@ -16,7 +16,7 @@ const generateRandomString = () => toBase64Url(crypto.getRandomValues(new Uint8A
  * Redirects to the issuer's sign-in page.
  * @throws ApiError
  */
-export async function goToIssuer(): Promise<void> {
+export async function redirectToIssuer(): Promise<void> {
   if (!isSecureContext) throw new Error('open the console over https');
   const pending: PendingSignIn = {
     state: generateRandomString(),
@@ -29,7 +29,7 @@ export async function goToIssuer(): Promise<void> {
     state: pending.state,
     code_challenge: toBase64Url(new Uint8Array(digest)),
   };
-  const { authorization_url } = await call('GET /sign-in', { query });
+  const { authorization_url } = await callApi('GET /sign-in', { query });
   sessionStorage.setItem(PENDING_SIGN_IN_KEY, JSON.stringify(pending));
   location.assign(String(authorization_url));
 }
@@ -39,7 +39,7 @@ export async function goToIssuer(): Promise<void> {
  * @returns the sign-in token, or undefined if the URL has no response
  * @throws Error
  */
-export async function returnFromIssuer(): Promise<string | undefined> {
+export async function completeIssuerSignIn(): Promise<string | undefined> {
   const { href, pathname, searchParams } = new URL(location.href);
   if (!searchParams.has('state')) return undefined;
   const pending: PendingSignIn | null = JSON.parse(sessionStorage.getItem(PENDING_SIGN_IN_KEY) ?? 'null');
@@ -49,6 +49,8 @@ export async function returnFromIssuer(): Promise<string | undefined> {
   // Without this check, a crafted link could sign the user in to an attacker's account.
   if (pending?.state !== searchParams.get('state'))
     throw new Error('the sign-in was not started in this tab');
-  const response = await call('POST /sign-in', { body: { callback_url: href, verifier: pending.verifier } });
+  const response = await callApi('POST /sign-in', {
+    body: { callback_url: href, verifier: pending.verifier },
+  });
   return 'token' in response ? response.token : undefined;
 }

@@ -1,5 +1,5 @@
 import { effect, signal } from '@preact/signals';
-import { send, user } from './client.ts';
+import { sendRequest, user } from './client.ts';
 
 const RETRY_MS = 2000;
 /** pillar-api sends heartbeats more often than this. */
@@ -10,7 +10,7 @@ const WILDCARD_KEY = '*';
 export const disconnectedSince = signal<number | undefined>(undefined);
 /** The clock of the last change that the stream reported. */
 export const latestClock = signal(0);
-export const isVisible = signal(!document.hidden);
+export const isTabVisible = signal(!document.hidden);
 
 const changedAt = new Map<string, number>();
 let lastEventId = '';
@@ -21,12 +21,12 @@ export function hasChanged(keys: readonly string[], clock: number): boolean {
 }
 
 /** Keeps one stream of changes open while a user is signed in and the tab is visible. */
-export function followChanges(): void {
+export function subscribeToChanges(): void {
   document.addEventListener('visibilitychange', () => {
-    isVisible.value = !document.hidden;
+    isTabVisible.value = !document.hidden;
   });
   effect(() => {
-    if (user.value === undefined || !isVisible.value) return;
+    if (user.value === undefined || !isTabVisible.value) return;
     const controller = new AbortController();
     void readStreamWithRetry(controller.signal);
     return () => controller.abort();
@@ -54,7 +54,7 @@ async function readStream(stopSignal: AbortSignal): Promise<void> {
     signal: AbortSignal.any([stopSignal, idleController.signal]),
     headers: { 'last-event-id': lastEventId },
   };
-  const { body } = await withIdleTimeout(send('/changes', init));
+  const { body } = await withIdleTimeout(sendRequest('/changes', init));
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   for (let buffer = ''; reader !== undefined; ) {
     const { done, value } = await withIdleTimeout(reader.read());

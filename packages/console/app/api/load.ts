@@ -1,13 +1,13 @@
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from './client.ts';
-import { isVisible } from './live.ts';
+import { isTabVisible } from './live.ts';
 
-export const RETRY_S = 5;
-export const PAGE_ROWS = '500';
+export const RETRY_SECONDS = 5;
+export const PAGE_SIZE = '500';
 
 /** While `isStale` is true, `data` is still the result of the previous query. */
-export type Loaded<T> = { data?: T; error?: Error; isStale: boolean; retry: () => void };
+export type LoadState<T> = { data?: T; error?: Error; isStale: boolean; retry: () => void };
 type Page<T> = { items: T[]; next_cursor: string | null };
 
 const revision = signal(0);
@@ -30,7 +30,7 @@ export function useLoad<T>(
   read: (signal: AbortSignal) => Promise<T> | undefined,
   queryKey: readonly unknown[],
   pollIntervalMs?: number,
-): Loaded<T> {
+): LoadState<T> {
   const currentKey = [...queryKey, revision.value];
   const [state, setState] = useState<{ data?: T; error?: Error; answers: unknown[] }>({ answers: [] });
   const [attempt, setAttempt] = useState(0);
@@ -47,12 +47,12 @@ export function useLoad<T>(
     return () => controller.abort();
   }, [...currentKey, attempt]);
   const isStale = currentKey.some((keyPart, index) => keyPart !== state.answers[index]);
-  const delayMs = isTransient(state.error) ? RETRY_S * 1000 : state.error ? undefined : pollIntervalMs;
+  const delayMs = isTransient(state.error) ? RETRY_SECONDS * 1000 : state.error ? undefined : pollIntervalMs;
   useEffect(() => {
-    if (delayMs === undefined || isStale || !isVisible.value) return;
+    if (delayMs === undefined || isStale || !isTabVisible.value) return;
     const timer = setTimeout(retry, delayMs);
     return () => clearTimeout(timer);
-  }, [state, delayMs, isStale, isVisible.value]);
+  }, [state, delayMs, isStale, isTabVisible.value]);
   return { data: state.data, error: state.error, isStale, retry };
 }
 
@@ -64,7 +64,7 @@ export function usePages<T>(
   read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
   queryKey: readonly unknown[],
   pollIntervalMs?: number,
-): Loaded<T[]> & { more?: () => void } {
+): LoadState<T[]> & { more?: () => void } {
   const [isPolled, setPolled] = useState(true);
   useEffect(() => setPolled(true), queryKey);
   const firstPage = useLoad(
@@ -85,7 +85,7 @@ export function usePages<T>(
         setAccumulated({ ...nextPage, items: [...page.items, ...nextPage.items], from: firstPage.data }),
       (error) => {
         setAccumulated({ ...page, error, from: firstPage.data });
-        if (isTransient(error)) setTimeout(firstPage.retry, RETRY_S * 1000);
+        if (isTransient(error)) setTimeout(firstPage.retry, RETRY_SECONDS * 1000);
       },
     );
   };

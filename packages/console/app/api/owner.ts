@@ -1,18 +1,18 @@
 import type { RepositoryScope } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { call, hasStatus, seesEstate } from './client.ts';
-import { PAGE_ROWS, readPages } from './load.ts';
+import { callApi, canReadEstate, hasStatus } from './client.ts';
+import { PAGE_SIZE, readPages } from './load.ts';
 
 /**
  * Finds the repository that owns a scope. Returns undefined if there is none or the user may not list repositories.
  * @throws ApiError
  */
-export async function findOwner(pillarenv: string): Promise<string | undefined> {
+export async function findOwningRepository(pillarenv: string): Promise<string | undefined> {
   const env = parseEnv(pillarenv);
   const isInFiles = env.kind === 'plain' || env.kind === 'collection' || env.kind === 'minion';
-  if (!isInFiles || !seesEstate()) return undefined;
+  if (!isInFiles || !canReadEstate()) return undefined;
   const repositories = await readPages((cursor) =>
-    call('GET /repositories', { query: { cursor, limit: PAGE_ROWS } }),
+    callApi('GET /repositories', { query: { cursor, limit: PAGE_SIZE } }),
   );
   const ancestry =
     repositories.length > 0 && env.kind === 'collection' ? await readAncestry(env.collectionId) : [];
@@ -27,7 +27,7 @@ export async function findOwner(pillarenv: string): Promise<string | undefined> 
 
 /** Returns the IDs of a collection and its ancestors. A repository can own a collection that does not exist yet. */
 async function readAncestry(id: string): Promise<string[]> {
-  const { parent_id } = await call('GET /collections/:id', { params: { id } }).catch((error) =>
+  const { parent_id } = await callApi('GET /collections/:id', { params: { id } }).catch((error) =>
     hasStatus(error, 404) ? { parent_id: null } : Promise.reject(error),
   );
   return [id, ...(parent_id === null ? [] : await readAncestry(parent_id))];

@@ -1,15 +1,15 @@
 import type { PillarView } from '@colonnade/contracts';
-import { showName, type Value } from '@colonnade/value/json';
-import { describeScope, targetOf } from '../lib/scopes.ts';
-import { ApiError, call, type Item, seesEstate } from './client.ts';
+import { formatName, type Value } from '@colonnade/value/json';
+import { describeScope, toApiTarget } from '../lib/scopes.ts';
+import { ApiError, callApi, canReadEstate, type ListItem } from './client.ts';
 import { useLoad } from './load.ts';
-import { type Subject, write } from './write.ts';
+import { submitWrite, type WriteTarget } from './write.ts';
 
-export type Version = Item<'GET /pillars/:pid/versions'>;
+export type PillarVersionView = ListItem<'GET /pillars/:pid/versions'>;
 /** The state of a pillar: the clock of its version, or deleted. */
 export type PillarState = number | 'deleted';
 
-export function stateOfVersion(version: Version | undefined): PillarState {
+export function toPillarState(version: PillarVersionView | undefined): PillarState {
   return version === undefined || version.op === 'delete' ? 'deleted' : version.clock;
 }
 
@@ -18,7 +18,7 @@ export function stateOfVersion(version: Version | undefined): PillarState {
  * @throws ApiError
  */
 export function readVersions(pid: string, cursor?: string, signal?: AbortSignal) {
-  return call('GET /pillars/:pid/versions', {
+  return callApi('GET /pillars/:pid/versions', {
     params: { pid },
     query: { order: 'newest', limit: '50', cursor },
     signal,
@@ -29,26 +29,26 @@ export function readVersions(pid: string, cursor?: string, signal?: AbortSignal)
 export function useImpact(pid: string | undefined) {
   return useLoad(
     (signal) =>
-      pid && seesEstate() ? call('GET /pillars/:pid/impact', { params: { pid }, signal }) : undefined,
+      pid && canReadEstate() ? callApi('GET /pillars/:pid/impact', { params: { pid }, signal }) : undefined,
     [pid],
   );
 }
 
 /**
  * Saves a value if this version is still current.
- * @throws the errors of `write`; 412 if there is a newer version
+ * @throws the errors of `submitWrite`; 412 if there is a newer version
  */
 export function saveValue(pillar: PillarView, value: Value, reason: string): Promise<PillarView> {
   const { pid, etag, is_secret } = pillar;
   const request = { params: { pid }, body: { value }, headers: { 'if-match': etag } };
   return is_secret
-    ? write('POST /pillars/:pid/replace', request, pillar, reason)
-    : write('PUT /pillars/:pid', request, pillar, reason);
+    ? submitWrite('POST /pillars/:pid/replace', request, pillar, reason)
+    : submitWrite('PUT /pillars/:pid', request, pillar, reason);
 }
 
 /**
  * Saves an outline if this version is still current.
- * @throws the errors of `write`; 412 if there is a newer version
+ * @throws the errors of `submitWrite`; 412 if there is a newer version
  */
 export function saveOutline(
   pillar: PillarView,
@@ -58,7 +58,7 @@ export function saveOutline(
 ): Promise<PillarView> {
   const { pid, etag } = pillar;
   const body = { outline, ...(hidden !== undefined && { hidden }) };
-  return write(
+  return submitWrite(
     'PUT /pillars/:pid/outline',
     { params: { pid }, body, headers: { 'if-match': etag } },
     pillar,
@@ -69,10 +69,10 @@ export function saveOutline(
 /**
  * Restores a pillar to an earlier state, provided that it has not changed since the user saw it.
  * @returns the pillar's new state
- * @throws the errors of `write`; 412 if there is a newer version
+ * @throws the errors of `submitWrite`; 412 if there is a newer version
  */
-export async function restore(
-  pillar: Subject & { pid: string; name: string },
+export async function restorePillar(
+  pillar: WriteTarget & { pid: string; name: string },
   expectedState: PillarState,
   desiredState: PillarState,
   reason = '',
@@ -83,16 +83,16 @@ export async function restore(
       ? { 'if-none-match': '*' }
       : await readIfMatchHeader(pillar.pid, expectedState);
   if (desiredState === 'deleted') {
-    await write('DELETE /pillars/:pid', { params, headers }, pillar, reason);
+    await submitWrite('DELETE /pillars/:pid', { params, headers }, pillar, reason);
     return desiredState;
   }
   const body = { tick: BigInt(desiredState) };
-  const restored = write('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason);
-  return (await restored.catch(ifTaken(pillar)).catch(explainDeletedScope(pillar))).clock;
+  const restored = submitWrite('POST /pillars/:pid/restore', { params, headers, body }, pillar, reason);
+  return (await restored.catch(explainNameConflict(pillar)).catch(explainDeletedScope(pillar))).clock;
 }
 
 /** Returns a `catch` handler that names the deleted scope, because the API's error names only the `tgt_id` field. */
-function explainDeletedScope({ pillarenv }: Subject): (error: unknown) => never {
+function explainDeletedScope({ pillarenv }: WriteTarget): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof ApiError) || error.field !== 'tgt_id') throw error;
     throw new ApiError(error.status, `${describeScope(pillarenv).name} no longer exists. Recreate it first`);
@@ -103,9 +103,9 @@ type PillarSnapshot = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
 
 /**
  * Renames or moves a pillar, provided that it has not changed since the user saw it.
- * @throws the errors of `restore`
+ * @throws the errors of `restorePillar`
  */
-export async function relocate(
+export async function relocatePillar(
   pillar: PillarSnapshot,
   { pillarenv, name }: Pick<PillarSnapshot, 'pillarenv' | 'name'>,
   reason = '',
@@ -113,13 +113,13 @@ export async function relocate(
   const request = { params: { pid: pillar.pid }, headers: await readIfMatchHeader(pillar.pid, pillar.clock) };
   const moved =
     name === pillar.name
-      ? write('POST /pillars/:pid/move', { ...request, body: targetOf(pillarenv) }, pillar, reason)
-      : write('POST /pillars/:pid/rename', { ...request, body: { name } }, pillar, reason);
-  return await moved.catch(ifTaken({ pillarenv, name }));
+      ? submitWrite('POST /pillars/:pid/move', { ...request, body: toApiTarget(pillarenv) }, pillar, reason)
+      : submitWrite('POST /pillars/:pid/rename', { ...request, body: { name } }, pillar, reason);
+  return await moved.catch(explainNameConflict({ pillarenv, name }));
 }
 
 /** Returns a `catch` handler that names the conflicting pillar, because the API's error gives only its pid. */
-export function ifTaken({
+export function explainNameConflict({
   pillarenv,
   name,
 }: Pick<PillarSnapshot, 'pillarenv' | 'name'>): (error: unknown) => never {
@@ -128,18 +128,23 @@ export function ifTaken({
     const scope = describeScope(pillarenv).name;
     throw new ApiError(
       409,
-      `${scope} already has a pillar named ${showName(name)}, which was left unchanged`,
+      `${scope} already has a pillar named ${formatName(name)}, which was left unchanged`,
     );
   };
 }
 
 /**
  * Turns a plain pillar into a secret, provided that it has not changed since the user saw it.
- * @throws the errors of `restore`
+ * @throws the errors of `restorePillar`
  */
-export async function seal(pillar: PillarSnapshot, reason: string): Promise<PillarView> {
+export async function sealPillar(pillar: PillarSnapshot, reason: string): Promise<PillarView> {
   const headers = await readIfMatchHeader(pillar.pid, pillar.clock);
-  return await write('POST /pillars/:pid/seal', { params: { pid: pillar.pid }, headers }, pillar, reason);
+  return await submitWrite(
+    'POST /pillars/:pid/seal',
+    { params: { pid: pillar.pid }, headers },
+    pillar,
+    reason,
+  );
 }
 
 /**
@@ -147,7 +152,7 @@ export async function seal(pillar: PillarSnapshot, reason: string): Promise<Pill
  * @throws ApiError, 412 if there is a newer version
  */
 async function readIfMatchHeader(pid: string, expectedClock: number): Promise<Record<string, string>> {
-  const current = await call('GET /pillars/:pid', { params: { pid } });
+  const current = await callApi('GET /pillars/:pid', { params: { pid } });
   if (current.clock !== expectedClock)
     throw new ApiError(412, `${current.updated_by} changed ${current.name} in the meantime`);
   return { 'if-match': current.etag };

@@ -1,25 +1,25 @@
 import type { ProposalState, ProposalView } from '@colonnade/contracts';
-import { call } from './client.ts';
-import { PAGE_ROWS, readPages } from './load.ts';
-import { isUser, listProtections } from './protections.ts';
+import { callApi } from './client.ts';
+import { PAGE_SIZE, readPages } from './load.ts';
+import { isCurrentUser, listProtections } from './protections.ts';
 
 /**
  * Reads all waiting proposals, emergencies first. It queries by state, because a waiting proposal may be older than
  * many pages of closed ones.
  * @throws ApiError
  */
-export async function readWaiting(signal: AbortSignal): Promise<ProposalView[]> {
-  return (await Promise.all([readProposalsInState('overridden', signal), readOpen(signal)])).flat();
+export async function readWaitingProposals(signal: AbortSignal): Promise<ProposalView[]> {
+  return (await Promise.all([readProposalsInState('overridden', signal), readOpenProposals(signal)])).flat();
 }
 
 /** Reads the open proposals that are not outdated. @throws ApiError */
-export function readOpen(signal: AbortSignal): Promise<ProposalView[]> {
+export function readOpenProposals(signal: AbortSignal): Promise<ProposalView[]> {
   return readProposalsInState('open', signal);
 }
 
 async function readProposalsInState(state: ProposalState, signal: AbortSignal): Promise<ProposalView[]> {
   const proposals = await readPages((cursor) =>
-    call('GET /proposals', { query: { state, cursor, limit: PAGE_ROWS }, signal }),
+    callApi('GET /proposals', { query: { state, cursor, limit: PAGE_SIZE }, signal }),
   );
   return proposals.filter(({ waiting }) => waiting);
 }
@@ -28,20 +28,22 @@ async function readProposalsInState(state: ProposalState, signal: AbortSignal): 
  * Reads the waiting proposals, each with the action that the user can take, if any. No plans are computed.
  * @throws ApiError
  */
-export async function readProposalTurns(
+export async function readProposalActions(
   signal: AbortSignal,
 ): Promise<{ proposal: ProposalView; turn: string | undefined }[]> {
-  const waiting = await readWaiting(signal);
+  const waiting = await readWaitingProposals(signal);
   const protections = waiting.length > 0 ? await listProtections(signal) : [];
   const findAction = ({ author, state, approvals, for_git, protections: ids }: ProposalView) => {
     const applicable = protections.filter(({ id }) => ids.includes(id));
-    const isApprover = applicable.some(({ approvers }) => approvers.some(isUser));
-    if (state === 'overridden') return isApprover && !isUser(author) ? 'Acknowledge' : undefined;
-    if (ids.length === 0 && !for_git && isUser(author)) return 'Apply';
+    const isApprover = applicable.some(({ approvers }) => approvers.some(isCurrentUser));
+    if (state === 'overridden') return isApprover && !isCurrentUser(author) ? 'Acknowledge' : undefined;
+    if (ids.length === 0 && !for_git && isCurrentUser(author)) return 'Apply';
     const isApproved =
       approvals.length > 0 && applicable.every((protection) => approvals.length >= protection.approvals);
-    if (isApproved && (isApprover || isUser(author))) return 'Apply';
-    return isApprover && !isUser(author) && !approvals.some(({ by }) => isUser(by)) ? 'Approve' : undefined;
+    if (isApproved && (isApprover || isCurrentUser(author))) return 'Apply';
+    return isApprover && !isCurrentUser(author) && !approvals.some(({ by }) => isCurrentUser(by))
+      ? 'Approve'
+      : undefined;
   };
   return waiting.map((proposal) => ({ proposal, turn: findAction(proposal) }));
 }

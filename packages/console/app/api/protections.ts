@@ -1,36 +1,36 @@
 import type { ProposalView } from '@colonnade/contracts';
-import { call, type Item, isAdmin, seesEstate, user } from './client.ts';
-import { PAGE_ROWS, readPages } from './load.ts';
+import { callApi, canReadEstate, isAdmin, type ListItem, user } from './client.ts';
+import { PAGE_SIZE, readPages } from './load.ts';
 
 // Works out which actions to offer when the API doesn't say. The API still enforces permissions.
 
 /** Whether the user may bypass all of these protections with an emergency change. */
-export async function mayOverride(ids: readonly string[]): Promise<boolean> {
+export async function canOverride(ids: readonly string[]): Promise<boolean> {
   if (isAdmin()) return true;
   const protections = await readProtections(ids);
-  return protections.length > 0 && protections.every((protection) => protection?.on_call.some(isUser));
+  return protections.length > 0 && protections.every((protection) => protection?.on_call.some(isCurrentUser));
 }
 
 /** Whether the user may write in an emergency at all. A refusal by a schema doesn't say which protections apply. */
-export async function mayOverrideAny(): Promise<boolean> {
-  return isAdmin() || (await readAllProtections()).some(({ on_call }) => on_call.some(isUser));
+export async function canOverrideAny(): Promise<boolean> {
+  return isAdmin() || (await readAllProtections()).some(({ on_call }) => on_call.some(isCurrentUser));
 }
 
 /**
  * Whether the user may acknowledge an emergency change. The API checks who the approvers were at the time. The console
  * can't know that if a protection was deleted or changed by the emergency, so it offers the action in those cases.
  */
-export async function mayAcknowledge(proposal: ProposalView): Promise<boolean> {
+export async function canAcknowledge(proposal: ProposalView): Promise<boolean> {
   const { author, changes, unacknowledged: protections = proposal.protections } = proposal;
   if (protections.length === 0) return isAdmin();
-  if (isUser(author) || !seesEstate()) return false;
+  if (isCurrentUser(author) || !canReadEstate()) return false;
   if (changes.some(({ kind }) => kind === 'protection')) return true;
   return (await readProtections(protections)).some(
-    (protection) => protection?.approvers.some(isUser) ?? true,
+    (protection) => protection?.approvers.some(isCurrentUser) ?? true,
   );
 }
 
-export function isUser(sub: string): boolean {
+export function isCurrentUser(sub: string): boolean {
   return sub === user.value?.sub;
 }
 
@@ -45,9 +45,9 @@ function readAllProtections() {
 }
 
 /** Reads all protections, or none if the user may not list them. @throws ApiError */
-export async function listProtections(signal?: AbortSignal): Promise<Item<'GET /protections'>[]> {
-  if (!seesEstate()) return [];
+export async function listProtections(signal?: AbortSignal): Promise<ListItem<'GET /protections'>[]> {
+  if (!canReadEstate()) return [];
   return await readPages((cursor) =>
-    call('GET /protections', { query: { cursor, limit: PAGE_ROWS }, signal }),
+    callApi('GET /protections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );
 }

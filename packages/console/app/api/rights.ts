@@ -2,10 +2,15 @@
 // permissions.
 import type { Permission } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { isInScope, isSaltControlName, permissionsOf, type ScopeTarget } from '@colonnade/contracts/roles';
+import {
+  getRolePermissions,
+  isInScope,
+  isSaltControlName,
+  type ScopeTarget,
+} from '@colonnade/contracts/roles';
 import { signal } from '@preact/signals';
-import { call, type Item, user } from './client.ts';
-import { PAGE_ROWS, readPages, useLoad } from './load.ts';
+import { callApi, type ListItem, user } from './client.ts';
+import { PAGE_SIZE, readPages, useLoad } from './load.ts';
 
 /** These permissions require a grant for crypto-kms, which cannot be derived from an issuer's bearer token. */
 const API_TOKEN_ONLY_PERMISSIONS: readonly Permission[] = ['secret:reveal', 'token:write'];
@@ -18,7 +23,7 @@ const ANY_ID = '';
 const parents = signal<ReadonlyMap<string, string | null>>(new Map());
 
 /** The collections that the user's scoped roles name. */
-export function ownCollections(): string[] {
+export function listRoleCollections(): string[] {
   return user.value?.scoped_roles.flatMap(({ collections }) => collections ?? []) ?? [];
 }
 
@@ -26,56 +31,57 @@ export function ownCollections(): string[] {
  * Reads the collections that the user may see, and updates the tree used for permission checks.
  * @throws ApiError
  */
-export async function readCollections(signal: AbortSignal): Promise<Item<'GET /collections'>[]> {
+export async function readCollections(signal: AbortSignal): Promise<ListItem<'GET /collections'>[]> {
   const collections = await readPages((cursor) =>
-    call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
+    callApi('GET /collections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );
   parents.value = new Map(collections.map(({ id, parent_id }) => [id, parent_id]));
   return collections;
 }
 
-/** Loads the collection tree that `mayOn` needs, but only if the user's roles name collections. */
+/** Loads the collection tree that `hasPermissionOn` needs, but only if the user's roles name collections. */
 export function useRoleTree(): void {
-  useLoad((signal) => (ownCollections().length > 0 ? readCollections(signal) : undefined), []);
+  useLoad((signal) => (listRoleCollections().length > 0 ? readCollections(signal) : undefined), []);
 }
 
 /** Whether the user has a permission for the whole estate. */
-export function mayEverywhere(permission: Permission): boolean {
-  return isUsable(permission) && permissionsOf(user.value?.roles ?? []).has(permission);
+export function hasGlobalPermission(permission: Permission): boolean {
+  return isUsable(permission) && getRolePermissions(user.value?.roles ?? []).has(permission);
 }
 
 /** Whether the user has a permission on a pillar or, if no name is given, on the collection, minion or scope itself. */
-export function mayOn(
+export function hasPermissionOn(
   permission: Permission,
   { pillarenv, name }: { pillarenv: string; name?: string },
 ): boolean {
   const controlsSalt = permission === 'pillar:write' && name !== undefined && isSaltControlName(name);
-  if (controlsSalt && !mayEverywhere('pillar:salt-control')) return false;
+  if (controlsSalt && !hasGlobalPermission('pillar:salt-control')) return false;
   return hasTargetPermission(permission, { ...toScopeTarget(pillarenv), name });
 }
 
 /** Whether the user has a permission on a collection or, if no ID is given, on every collection. */
-export function mayOnCollection(permission: Permission, id = ANY_ID): boolean {
+export function hasCollectionPermission(permission: Permission, id = ANY_ID): boolean {
   return hasTargetPermission(permission, { tgtType: 'collection', tgtId: id });
 }
 
 /** Whether the user has a permission on minions. A role covers all minions or none. */
-export function mayOnMinions(permission: Permission): boolean {
+export function hasMinionPermission(permission: Permission): boolean {
   return hasTargetPermission(permission, { tgtType: 'minion', tgtId: ANY_ID });
 }
 
 /** Whether the user may write at least one pillar name in a scope. */
-export function mayWriteIn(pillarenv: string): boolean {
+export function canWriteInScope(pillarenv: string): boolean {
   const prefixes = user.value?.scoped_roles.flatMap(({ name_prefixes }) => name_prefixes ?? []) ?? [];
-  return ['', ...prefixes].some((name) => mayOn('pillar:write', { pillarenv, name }));
+  return ['', ...prefixes].some((name) => hasPermissionOn('pillar:write', { pillarenv, name }));
 }
 
 function hasTargetPermission(permission: Permission, target: ScopeTarget): boolean {
   if (!isUsable(permission)) return false;
-  if (mayEverywhere(permission)) return true;
-  const ancestry = target.tgtType === 'collection' ? branchOf(target.tgtId) : [];
+  if (hasGlobalPermission(permission)) return true;
+  const ancestry = target.tgtType === 'collection' ? getAncestry(target.tgtId) : [];
   return (user.value?.scoped_roles ?? []).some(
-    (scope) => permissionsOf([scope.role]).has(permission) && isInScope(scope, permission, target, ancestry),
+    (scope) =>
+      getRolePermissions([scope.role]).has(permission) && isInScope(scope, permission, target, ancestry),
   );
 }
 
@@ -93,7 +99,7 @@ function toScopeTarget(pillarenv: string): ScopeTarget {
 }
 
 /** Returns the IDs of a collection and its ancestors, as far as `readCollections` has seen them. */
-export function branchOf(id: string): string[] {
+export function getAncestry(id: string): string[] {
   const parent = parents.value.get(id);
-  return [id, ...(parent ? branchOf(parent) : [])];
+  return [id, ...(parent ? getAncestry(parent) : [])];
 }

@@ -1,16 +1,16 @@
 // Finds what a change to a scope has to get past. It requests only what the user may read.
 import type { ProposalView } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { writeReference } from '@colonnade/value/outline';
-import { call, hasStatus, type Item, seesEstate } from './client.ts';
-import { PAGE_ROWS, readPages, useLoad } from './load.ts';
-import { findOwner } from './owner.ts';
-import { readOpen } from './proposals.ts';
+import { formatReference } from '@colonnade/value/outline';
+import { callApi, canReadEstate, hasStatus, type ListItem } from './client.ts';
+import { PAGE_SIZE, readPages, useLoad } from './load.ts';
+import { findOwningRepository } from './owner.ts';
+import { readOpenProposals } from './proposals.ts';
 import { listProtections } from './protections.ts';
-import { branchOf, readCollections } from './rights.ts';
+import { getAncestry, readCollections } from './rights.ts';
 
-export type Protection = Item<'GET /protections'>;
-export type Schema = Item<'GET /schemas'>;
+export type Protection = ListItem<'GET /protections'>;
+export type Schema = ListItem<'GET /schemas'>;
 export type Safeguards = {
   pillarenv: string;
   /** The protections that cover all minions of the scope. */
@@ -26,12 +26,12 @@ export type Safeguards = {
 /** @throws ApiError */
 export async function readSafeguards(pillarenv: string, signal: AbortSignal): Promise<Safeguards> {
   const [protections = [], schemas = [], proposals = [], repository] = await Promise.all([
-    listProtections(signal).catch(ifMissing),
-    readPages((cursor) => call('GET /schemas', { query: { cursor, limit: PAGE_ROWS }, signal })).catch(
-      ifMissing,
+    listProtections(signal).catch(ignoreNotFound),
+    readPages((cursor) => callApi('GET /schemas', { query: { cursor, limit: PAGE_SIZE }, signal })).catch(
+      ignoreNotFound,
     ),
-    readOpen(signal).catch(ifMissing),
-    findOwner(pillarenv).catch(ifMissing),
+    readOpenProposals(signal).catch(ignoreNotFound),
+    findOwningRepository(pillarenv).catch(ignoreNotFound),
   ]);
   const env = parseEnv(pillarenv);
   const inheritedCollections =
@@ -39,7 +39,7 @@ export async function readSafeguards(pillarenv: string, signal: AbortSignal): Pr
   const isAbove = (id: string | null) => id === null || inheritedCollections.includes(id);
   const isBelow = (id: string | null) =>
     env.kind === 'plain' ||
-    (env.kind === 'collection' && id !== null && branchOf(id).includes(env.collectionId));
+    (env.kind === 'collection' && id !== null && getAncestry(id).includes(env.collectionId));
   return {
     pillarenv,
     covering: protections.filter(({ collection }) => isAbove(collection)),
@@ -62,14 +62,14 @@ export function useIsHeld(collections: readonly string[] | 'any'): boolean {
   }, []);
   return protections.some(
     ({ collection: id }) =>
-      collections === 'any' || id === null || collections.flatMap(branchOf).includes(id),
+      collections === 'any' || id === null || collections.flatMap(getAncestry).includes(id),
   );
 }
 
 /** Whether a proposal changes a pillar or, without `name`, anything in a scope. */
-export function touches({ changes }: ProposalView, pillarenv: string, name?: string): boolean {
+export function proposalAffects({ changes }: ProposalView, pillarenv: string, name?: string): boolean {
   const scope = toPlanScopeName(pillarenv);
-  const pathPrefix = writeReference(name ?? '');
+  const pathPrefix = formatReference(name ?? '');
   const isPillar = (path: string) =>
     path === pathPrefix || path.startsWith(`${pathPrefix}:`) || path.startsWith(`${pathPrefix} (`);
   const movedFromText = ` (moved from ${scope} ${name === undefined ? '' : `${pathPrefix})`}`;
@@ -90,15 +90,15 @@ function toPlanScopeName(pillarenv: string): string {
 /** Returns the collections that every minion of a scope belongs to. */
 async function readInheritedCollections(pillarenv: string, signal: AbortSignal): Promise<string[]> {
   const env = parseEnv(pillarenv);
-  if (env.kind !== 'collection' && (env.kind !== 'minion' || !seesEstate())) return [];
+  if (env.kind !== 'collection' && (env.kind !== 'minion' || !canReadEstate())) return [];
   await readCollections(signal);
-  if (env.kind === 'collection') return branchOf(env.collectionId);
+  if (env.kind === 'collection') return getAncestry(env.collectionId);
   const params = { master: env.master, id: env.minionId };
-  const minion = await call('GET /masters/:master/minions/:id', { params, signal }).catch(ifMissing);
-  return [...(minion?.rule_collections ?? []), ...(minion?.collections ?? [])].flatMap(branchOf);
+  const minion = await callApi('GET /masters/:master/minions/:id', { params, signal }).catch(ignoreNotFound);
+  return [...(minion?.rule_collections ?? []), ...(minion?.collections ?? [])].flatMap(getAncestry);
 }
 
 /** An older pillar-api lacks some of these routes, and a deleted pillar may have outlived its minion. */
-export function ifMissing(error: unknown): undefined {
+export function ignoreNotFound(error: unknown): undefined {
   if (!hasStatus(error, 404)) throw error;
 }

@@ -1,20 +1,20 @@
 // Signing in and out. All tabs share one cookie, which holds a short-lived sign-in.
-import { call, forgetToken, forgetUser, hasStatus, send, setUser, signInNote } from './client.ts';
+import { callApi, clearToken, clearUser, hasStatus, sendRequest, setUser, signInNote } from './client.ts';
 
 const COOKIE_PATH = '/console/cookie';
 
 /** Tells other tabs that the cookie has changed, so that no tab shows one user while acting as another. */
 const tabChannel = new BroadcastChannel('colonnade-sign-in');
 tabChannel.onmessage = () => {
-  forgetUser();
-  void resume();
+  clearUser();
+  void resumeSession();
 };
 
 /** Resumes the sign-in stored in the cookie, if there is one. */
-export async function resume(): Promise<void> {
+export async function resumeSession(): Promise<void> {
   try {
-    const { present } = await (await send(COOKIE_PATH, {})).json();
-    if (present) setUser(await call('GET /whoami'));
+    const { present } = await (await sendRequest(COOKIE_PATH, {})).json();
+    if (present) setUser(await callApi('GET /whoami'));
   } catch (error) {
     // An older pillar-api has no cookie route, and a rejected origin is reported later, when the user signs in.
     if (hasStatus(error, 404) || hasStatus(error, 401)) return;
@@ -30,8 +30,8 @@ export async function resume(): Promise<void> {
  */
 export async function signIn(token: string): Promise<string | undefined> {
   const headers = { authorization: `Bearer ${token}` };
-  const identity = await call('GET /whoami', { headers });
-  const failure = await send(COOKIE_PATH, { method: 'POST', headers }).then(
+  const identity = await callApi('GET /whoami', { headers });
+  const failure = await sendRequest(COOKIE_PATH, { method: 'POST', headers }).then(
     () => tabChannel.postMessage('changed'),
     (error: Error) => error,
   );
@@ -41,12 +41,12 @@ export async function signIn(token: string): Promise<string | undefined> {
 
 /** Ends the cookie's sign-in in all tabs. A pasted API token stays valid. */
 export async function signOut(): Promise<void> {
-  forgetToken();
-  const signOutFailure = await captureFailure(call('DELETE /sign-in'));
-  const cookieFailure = await captureFailure(send(COOKIE_PATH, { method: 'DELETE' }));
+  clearToken();
+  const signOutFailure = await captureFailure(callApi('DELETE /sign-in'));
+  const cookieFailure = await captureFailure(sendRequest(COOKIE_PATH, { method: 'DELETE' }));
   tabChannel.postMessage('changed');
   const failure = signOutFailure ?? cookieFailure;
-  forgetUser(failure && `Your sign-in may still be valid: ${failure.message}. Reload, and sign out again.`);
+  clearUser(failure && `Your sign-in may still be valid: ${failure.message}. Reload, and sign out again.`);
 }
 
 /** Ignores a sign-in that has already ended (401) or that an older pillar-api never created (404). */

@@ -1,19 +1,19 @@
 // The shared code path for writes that may be held by a protection or that affect a scope owned by a repository.
-import type { Request } from '@colonnade/api-client/operations';
+import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { OperationName, ProposalView, WriteOutcome } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
-import { type Answer, call, detailsOf, user, withReason } from './client.ts';
-import { findOwner } from './owner.ts';
-import { mayOverride, mayOverrideAny } from './protections.ts';
+import { type ApiResponse, callApi, getErrorDetails, user, withReason } from './client.ts';
+import { findOwningRepository } from './owner.ts';
+import { canOverride, canOverrideAny } from './protections.ts';
 
 /**
  * The target of a write: a pillar or, without `name`, a whole scope. `what` describes any other target, such as `the
  * collection web`.
  */
-export type Subject = { pillarenv: string; name?: string; what?: string };
-export type Reply = { way: 'write' | 'propose' | 'emergency'; reason: string };
-export type Question = {
-  subject: Subject;
+export type WriteTarget = { pillarenv: string; name?: string; what?: string };
+export type WriteDecision = { way: 'write' | 'propose' | 'emergency'; reason: string };
+export type WritePrompt = {
+  subject: WriteTarget;
   repository: string | undefined;
   held?: { protections: string[]; mayOverride: boolean };
   /** The message with which a schema refused the write. Only an emergency can still save it. */
@@ -21,11 +21,11 @@ export type Question = {
   /** The initial text of the reason field. */
   reason: string;
   /** Calling this without a reply cancels the write. */
-  settle: (decision?: Reply) => void;
+  settle: (decision?: WriteDecision) => void;
 };
 
 /** Writes that are waiting for the user's reply. */
-export const questions = signal<readonly Question[]>([]);
+export const writePrompts = signal<readonly WritePrompt[]>([]);
 
 /** Thrown when a write becomes a proposal, so that callers don't continue as if it had been saved. */
 export class Proposed extends Error {
@@ -64,46 +64,46 @@ let lastFailedWrite: { attempt: string; reason: string } | undefined;
  * scope, and how to proceed if a protection holds the write or a schema refuses it.
  * @throws Proposed; ApiError; Error if the user cancels
  */
-export async function write<N extends OperationName>(
+export async function submitWrite<N extends OperationName>(
   name: N,
-  request: Request<N>,
-  target: Subject,
+  request: OperationRequest<N>,
+  target: WriteTarget,
   reason = '',
-): Promise<Answer<N>> {
+): Promise<ApiResponse<N>> {
   const attempt = JSON.stringify([user.value?.sub, target.pillarenv, target.name, target.what, reason]);
   let suggestedReason = lastFailedWrite?.attempt === attempt ? lastFailedWrite.reason : reason;
-  const askUser = async (prompt: Omit<Question, 'subject' | 'reason' | 'settle'>, refusal: Error) => {
+  const askUser = async (prompt: Omit<WritePrompt, 'subject' | 'reason' | 'settle'>, refusal: Error) => {
     const decision = await showPrompt({ ...prompt, subject: target, reason: suggestedReason }, refusal);
     suggestedReason = decision.reason;
     lastFailedWrite = { attempt, reason: suggestedReason };
     return decision;
   };
-  const send = async ({ way, reason }: Reply) => {
+  const send = async ({ way, reason }: WriteDecision) => {
     const query = { ...(request.query as object), ...(way !== 'write' && { [way]: 'true' }) };
     const headers = withReason(reason, {
       ...request.headers,
       ...(OPERATIONS_WITH_WARNINGS.includes(name) && WARNINGS_HEADER),
     });
-    const response = await call(name, { ...request, query, headers } as Request<N>);
+    const response = await callApi(name, { ...request, query, headers } as OperationRequest<N>);
     warnings.push(...((response as { outcome?: WriteOutcome } | undefined)?.outcome?.warnings ?? []));
     lastFailedWrite = undefined;
     return response;
   };
   // An older pillar-api has no repositories, and a failed lookup must never stop someone from fixing a value.
-  const repository = await findOwner(target.pillarenv).catch(() => undefined);
-  const firstDecision: Reply =
+  const repository = await findOwningRepository(target.pillarenv).catch(() => undefined);
+  const firstDecision: WriteDecision =
     repository === undefined
       ? { way: 'write', reason }
       : await askUser({ repository }, new Error(`a change to the repository ${repository} needs a reason`));
   try {
     return await send(firstDecision);
   } catch (error) {
-    if (isSchemaViolation(error) && (await mayOverrideAny()))
+    if (isSchemaViolation(error) && (await canOverrideAny()))
       return await send(await askUser({ repository, misfit: error.message }, error));
-    const { protections } = detailsOf(error, 'held') ?? {};
+    const { protections } = getErrorDetails(error, 'held') ?? {};
     if (protections === undefined) throw error;
     const holdMessage = `this change is held by the protection${protections.length === 1 ? '' : 's'} ${protections.join(', ')}`;
-    const held = { protections, mayOverride: await mayOverride(protections) };
+    const held = { protections, mayOverride: await canOverride(protections) };
     const decision = await askUser({ repository, held }, new Error(holdMessage));
     const response = await send(decision);
     if (decision.way === 'propose') throw new Proposed((response as ProposalView).id);
@@ -121,7 +121,7 @@ export async function writeEach(writes: readonly (() => Promise<unknown>)[]): Pr
   const proposals: string[] = [];
   currentBatch = { reason: '' };
   try {
-    for (const runWrite of writes) await runWrite().catch(ifProposed((id) => proposals.push(id)));
+    for (const runWrite of writes) await runWrite().catch(catchProposed((id) => proposals.push(id)));
     return proposals;
   } finally {
     currentBatch = undefined;
@@ -129,7 +129,7 @@ export async function writeEach(writes: readonly (() => Promise<unknown>)[]): Pr
 }
 
 /** Returns a `catch` handler that handles `Proposed` and rethrows everything else. */
-export function ifProposed(onProposed: (id: string, saved?: string) => unknown): (error: unknown) => void {
+export function catchProposed(onProposed: (id: string, saved?: string) => unknown): (error: unknown) => void {
   return (error) => {
     if (!(error instanceof Proposed)) throw error;
     onProposed(error.id, error.saved);
@@ -137,14 +137,14 @@ export function ifProposed(onProposed: (id: string, saved?: string) => unknown):
 }
 
 function isSchemaViolation(error: unknown): error is Error {
-  return detailsOf(error, 'breaks_schema') !== undefined;
+  return getErrorDetails(error, 'breaks_schema') !== undefined;
 }
 
 /** @throws `refusal` if the user cancels */
-async function showPrompt(prompt: Omit<Question, 'settle'>, refusal: Error): Promise<Reply> {
-  const decision = await new Promise<Reply | undefined>((settle) => {
+async function showPrompt(prompt: Omit<WritePrompt, 'settle'>, refusal: Error): Promise<WriteDecision> {
+  const decision = await new Promise<WriteDecision | undefined>((settle) => {
     const reason = prompt.reason || (currentBatch?.reason ?? '');
-    questions.value = [...questions.value, { ...prompt, reason, settle }];
+    writePrompts.value = [...writePrompts.value, { ...prompt, reason, settle }];
   });
   if (decision === undefined) throw refusal;
   if (currentBatch !== undefined) currentBatch.reason = decision.reason;

@@ -1,14 +1,14 @@
 // Compares outlines field by field. A list and a marker each count as one field.
 import {
-  entriesOf,
   isMapping,
-  objectOf,
-  orderedText,
+  orderedEntries,
+  stringifyOrdered,
+  toOrderedObject,
   type Value,
   type ValueObject,
   valuesIdentical,
 } from '@colonnade/value/json';
-import { isMarker, sealedIn } from '@colonnade/value/outline';
+import { isMarker, listSealedFields } from '@colonnade/value/outline';
 
 /** Undefined means that the field is not set. */
 type Field = Value | undefined;
@@ -17,8 +17,8 @@ type Field = Value | undefined;
  * A conflict: both sides changed a value or its field order, or the other side deleted something that this user
  * changed.
  */
-export type Clash = { path: string[]; kind: 'value' | 'order' | 'deleted' };
-export type Combined = { outline: Value; clashes: Clash[] };
+export type MergeConflict = { path: string[]; kind: 'value' | 'order' | 'deleted' };
+export type ThreeWayMergeResult = { outline: Value; clashes: MergeConflict[] };
 
 /** Whether an outline is a mapping whose fields are merged individually. */
 export function hasFields(outline: Field): outline is ValueObject {
@@ -29,21 +29,27 @@ export function hasFields(outline: Field): outline is ValueObject {
  * Applies both sides' changes to `base`, preferring `mine` in a conflict. Returns undefined if the result needs a
  * secret that the other side replaced.
  */
-export function keepBoth(base: Value, mine: Value, theirs: Value): Combined | undefined {
-  const conflicts: Clash[] = [];
+export function mergeThreeWay(base: Value, mine: Value, theirs: Value): ThreeWayMergeResult | undefined {
+  const conflicts: MergeConflict[] = [];
   const outline = mergeField(base, mine, theirs, [], conflicts) ?? null;
   // Only the secrets of the stored version can be kept.
-  const storedSecretIds = new Set(sealedIn(theirs).map(({ id }) => id));
-  return sealedIn(outline).every(({ id }) => storedSecretIds.has(id))
+  const storedSecretIds = new Set(listSealedFields(theirs).map(({ id }) => id));
+  return listSealedFields(outline).every(({ id }) => storedSecretIds.has(id))
     ? { outline, clashes: conflicts }
     : undefined;
 }
 
-function mergeField(base: Field, mine: Field, theirs: Field, path: string[], conflicts: Clash[]): Field {
+function mergeField(
+  base: Field,
+  mine: Field,
+  theirs: Field,
+  path: string[],
+  conflicts: MergeConflict[],
+): Field {
   if (isIdentical(mine, base) || isIdentical(mine, theirs)) return theirs;
   if (isIdentical(theirs, base)) return mine;
   // If both sides added a mapping under the same key, merge their fields.
-  const original = base === undefined ? objectOf([]) : base;
+  const original = base === undefined ? toOrderedObject([]) : base;
   if (!hasFields(original) || !hasFields(mine) || !hasFields(theirs)) {
     conflicts.push({ path, kind: theirs === undefined ? 'deleted' : 'value' });
     return mine;
@@ -60,7 +66,7 @@ function mergeField(base: Field, mine: Field, theirs: Field, path: string[], con
     );
     return member === undefined ? [] : [[key, member] as const];
   });
-  return objectOf(members);
+  return toOrderedObject(members);
 }
 
 function hasOrderConflict(base: string[], mine: string[], theirs: string[]): boolean {
@@ -95,22 +101,22 @@ function isInSameOrder(left: string[], right: string[]): boolean {
  * needed.
  * @param appends whether the merge appends lists
  */
-export function changedFields(inherited: Field, desired: Value, appends = false): Value | undefined {
+export function pickChangedFields(inherited: Field, desired: Value, appends = false): Value | undefined {
   if (appends && Array.isArray(inherited) && Array.isArray(desired)) {
     const added = subtractItems(desired, inherited);
     return added.length === 0 ? undefined : added;
   }
   if (!hasFields(inherited) || !hasFields(desired))
     return isIdentical(inherited, desired) ? undefined : desired;
-  const members = entriesOf(desired).flatMap(([key, member]) => {
-    const changed = changedFields(getField(inherited, key), member, appends);
+  const members = orderedEntries(desired).flatMap(([key, member]) => {
+    const changed = pickChangedFields(getField(inherited, key), member, appends);
     return changed === undefined ? [] : [[key, changed] as const];
   });
-  return members.length === 0 ? undefined : objectOf(members);
+  return members.length === 0 ? undefined : toOrderedObject(members);
 }
 
 /** Returns the paths of the fields and lists where `desired` removes something that a merge would keep. */
-export function keptFields(inherited: Field, desired: Field, appends: boolean): string[][] {
+export function findKeptFields(inherited: Field, desired: Field, appends: boolean): string[][] {
   return findPaths(inherited, desired, (before, after) =>
     Array.isArray(before) && Array.isArray(after)
       ? appends && subtractItems(before, after).length > 0
@@ -119,7 +125,7 @@ export function keptFields(inherited: Field, desired: Field, appends: boolean): 
 }
 
 /** Returns the paths of the lists that keep all inherited items, but in an order that appending cannot produce. */
-export function reorderedLists(inherited: Field, desired: Field): string[][] {
+export function findReorderedLists(inherited: Field, desired: Field): string[][] {
   return findPaths(
     inherited,
     desired,
@@ -138,15 +144,15 @@ function findPaths(
   test: (before: Field, after: Field) => boolean,
 ): string[][] {
   if (!hasFields(inherited) || !hasFields(desired)) return test(inherited, desired) ? [[]] : [];
-  return entriesOf(inherited).flatMap(([key, member]) =>
+  return orderedEntries(inherited).flatMap(([key, member]) =>
     findPaths(member, getField(desired, key), test).map((path) => [key, ...path]),
   );
 }
 
 /** Returns the items of `list` that remain after removing one match for each item of `other`. */
 function subtractItems(list: Value[], other: Value[]): Value[] {
-  const unmatched = Map.groupBy(other, (item) => orderedText(item));
-  return list.filter((item) => unmatched.get(orderedText(item))?.pop() === undefined);
+  const unmatched = Map.groupBy(other, (item) => stringifyOrdered(item));
+  return list.filter((item) => unmatched.get(stringifyOrdered(item))?.pop() === undefined);
 }
 
 function isIdentical(a: Field, b: Field): boolean {
@@ -154,7 +160,7 @@ function isIdentical(a: Field, b: Field): boolean {
 }
 
 function listKeys(mapping: ValueObject): string[] {
-  return entriesOf(mapping).map(([key]) => key);
+  return orderedEntries(mapping).map(([key]) => key);
 }
 
 function getField(mapping: ValueObject, key: string): Field {

@@ -1,46 +1,46 @@
 import type { PillarView } from '@colonnade/contracts';
-import { describeValue, showName, type Value } from '@colonnade/value/json';
-import { outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
+import { describeValue, formatName, type Value } from '@colonnade/value/json';
+import { outlineToValue, stripGeneratedState, valueToOutline } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
-import { call, hasStatus } from '../api/client.ts';
+import { callApi, hasStatus } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
-import { restore } from '../api/pillars.ts';
+import { restorePillar } from '../api/pillars.ts';
 import { formatAgo } from '../lib/format.ts';
-import { isSame, isWholeSecret } from '../lib/values.ts';
+import { isSameValue, isWholeSecret } from '../lib/values.ts';
 import { useSaveLabel } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
-import { Difference } from '../parts/difference.tsx';
+import { ValueDiff } from '../parts/difference.tsx';
 import { Await } from '../parts/states.tsx';
-import { announce } from '../parts/toast.tsx';
-import { type Combined, keepBoth } from './by-field.ts';
-import { Check } from './choices.tsx';
-import { describeClashes } from './clashes.ts';
-import { describeMove, Reach, useGone } from './concurrent-changes.tsx';
+import { showToast } from '../parts/toast.tsx';
+import { mergeThreeWay, type ThreeWayMergeResult } from './by-field.ts';
+import { Checkbox } from './choices.tsx';
+import { describeMergeConflicts } from './clashes.ts';
+import { describeMove, MoveImpact, useDeletedNotice } from './concurrent-changes.tsx';
 import {
   DraftForm,
-  endDraft,
-  HiddenCheck,
+  finishDraft,
+  HiddenCheckbox,
   MarkerHint,
-  toHolder,
+  toDiffSide,
   useDraft,
-  useReadableSecret,
+  usePlaintextSecretWarning,
 } from './draft-form.tsx';
-import { type Draft, findDraft, keepInMemory } from './drafts.ts';
-import { readEntry, toEntry } from './entry.ts';
-import { hasNewSecret, hasSecretFields, remarkOnChange, remarkOnText } from './remarks.ts';
-import { type Change, saveChange } from './save.ts';
+import { type Draft, findDraft, keepDraftsInMemory } from './drafts.ts';
+import { parseEntry, toEntry } from './entry.ts';
+import { getChangeDiagnostics, getTextDiagnostics, hasNewSecret, hasSecretFields } from './remarks.ts';
+import { type PendingChange, saveChange } from './save.ts';
 import { useSecretType } from './secret-type.tsx';
-import { type ChangeTask, closeEditor, type Opening } from './task.ts';
+import { type ChangeTask, closeEditor, type EditorRequest } from './task.ts';
 import { ValueField } from './value-field.tsx';
 import { describeDraft } from './waiting.tsx';
 
 type Content = { outline: Value; hidden: boolean };
 
 /** Edits a pillar's value and shows the diff as the user types. It never overwrites a version that it has not shown. */
-export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
+export function ChangeForm({ task, minion }: EditorRequest<ChangeTask>) {
   const loaded = useLoad(async (signal) => {
-    const pillar = await call('GET /pillars/:pid', { params: { pid: task.pid }, signal });
-    if (isWholeSecret(pillar)) keepInMemory(pillar.name);
+    const pillar = await callApi('GET /pillars/:pid', { params: { pid: task.pid }, signal });
+    if (isWholeSecret(pillar)) keepDraftsInMemory(pillar.name);
     return pillar;
   }, []);
   // A draft must stay accessible even if its pillar was deleted or pillar-api is down.
@@ -57,15 +57,15 @@ function Form({
   minion,
   opened,
   isGone: isDeleted,
-}: Opening<ChangeTask> & { opened: PillarView; isGone: boolean }) {
+}: EditorRequest<ChangeTask> & { opened: PillarView; isGone: boolean }) {
   const [pillar, setPillar] = useState(opened);
   const [draft, update] = useDraft(task, () => createDraft(task, opened));
   const [overwrites, setOverwrites] = useState(false);
-  const deletion = useGone(task.pid, isDeleted);
+  const deletion = useDeletedNotice(task.pid, isDeleted);
   const { entry, base = opened } = draft;
   const isSecret = isWholeSecret(base);
   const stored = getContent(pillar);
-  const parsed = useMemo(() => readEntry(entry, isSecret), [entry]);
+  const parsed = useMemo(() => parseEntry(entry, isSecret), [entry]);
   const hasValue = parsed.value !== undefined && !(isSecret && parsed.isEmpty);
   const mine = hasValue ? { outline: parsed.value ?? null, hidden: draft.hidden } : undefined;
   const hasConflict = pillar.clock !== base.clock;
@@ -88,19 +88,19 @@ function Form({
   const change = isChanged ? toChange(pillar, desired) : undefined;
   const sealsField = change?.asOutline !== undefined && hasNewSecret(change.value);
   const typeWarning = useSecretType({ ...pillar, is_secret: isSecret }, change?.value);
-  const plaintextWarning = useReadableSecret(entry, !isSecret, stored.outline);
+  const plaintextWarning = usePlaintextSecretWarning(entry, !isSecret, stored.outline);
   const label = useSaveLabel(pillar.pid);
-  const save = async (submittedChange: Change, reason: string) => {
+  const save = async (submittedChange: PendingChange, reason: string) => {
     try {
       const { clock } = await saveChange(submittedChange, reason);
       const valueSuffix = isSecret ? `: ${describeValue(submittedChange.value)}` : '';
       // Encrypting a field may have purged the previous version, so there is no undo.
-      const undo = sealsField ? undefined : () => restore(pillar, clock, pillar.clock);
-      announce(`${showName(pillar.name)} was saved${valueSuffix}.`, undo);
-      endDraft(task);
+      const undo = sealsField ? undefined : () => restorePillar(pillar, clock, pillar.clock);
+      showToast(`${formatName(pillar.name)} was saved${valueSuffix}.`, undo);
+      finishDraft(task);
     } catch (error) {
       if (!hasStatus(error, 412)) throw error;
-      setPillar(await call('GET /pillars/:pid', { params: { pid: pillar.pid } }));
+      setPillar(await callApi('GET /pillars/:pid', { params: { pid: pillar.pid } }));
       setOverwrites(false);
     }
   };
@@ -134,18 +134,18 @@ function Form({
         (hasConflict && (
           <div class="alarm" role="alert">
             <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
-            {move && <Reach key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
+            {move && <MoveImpact key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
             {hasSecrecyChanged &&
               'The pillar was changed to or from a secret, so discard this draft and start again.'}
-            {describeClashes(pillar.name, conflicts)}
+            {describeMergeConflicts(pillar.name, conflicts)}
             {merged &&
               (conflicts.length > 0
                 ? ' Their other changes can be kept.'
                 : 'You changed different fields, so both changes can be kept.')}
             {merged && (
-              <Check isOn={overwrites} onChange={setOverwrites}>
+              <Checkbox isOn={overwrites} onChange={setOverwrites}>
                 Drop their change
-              </Check>
+              </Checkbox>
             )}
           </div>
         ))
@@ -155,10 +155,10 @@ function Form({
           {typeWarning.notice}
           {plaintextWarning.notice}
           {isChanged && !isSecret && <h4>{hasTheirValue ? 'Changes to their value' : 'Changes'}</h4>}
-          {isChanged && !isSecret && <Difference before={toHolder(stored)} after={toHolder(desired)} />}
+          {isChanged && !isSecret && <ValueDiff before={toDiffSide(stored)} after={toDiffSide(desired)} />}
           {offersPreview && sealsField && <p class="faint">A draft with a new secret has no preview.</p>}
           {!isSecret && <MarkerHint draft={draft} />}
-          {!isSecret && <HiddenCheck draft={draft} update={update} />}
+          {!isSecret && <HiddenCheckbox draft={draft} update={update} />}
         </>
       }
     >
@@ -166,8 +166,8 @@ function Form({
         entry={entry}
         isSecret={isSecret}
         remarks={[
-          ...remarkOnText(entry, parsed, isSecret),
-          ...(isChanged && !isSecret ? remarkOnChange(stored.outline, desired.outline) : []),
+          ...getTextDiagnostics(entry, parsed, isSecret),
+          ...(isChanged && !isSecret ? getChangeDiagnostics(stored.outline, desired.outline) : []),
         ]}
         first={getContent(base).outline}
         pillarenv={pillar.pillarenv}
@@ -199,22 +199,26 @@ function createDraft(task: ChangeTask, pillar: PillarView): Draft {
 }
 
 function getContent({ outline, value, hidden = false }: PillarView): Content {
-  return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
+  return { outline: outline === undefined ? valueToOutline(value) : stripGeneratedState(outline), hidden };
 }
 
-/** Like `keepBoth`, but also merges the `hidden` flag. */
-function mergeContent(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
-  const combined = keepBoth(base.outline, mine.outline, theirs.outline);
+/** Like `mergeThreeWay`, but also merges the `hidden` flag. */
+function mergeContent(
+  base: Content,
+  mine: Content,
+  theirs: Content,
+): (Content & ThreeWayMergeResult) | undefined {
+  const combined = mergeThreeWay(base.outline, mine.outline, theirs.outline);
   return combined && { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };
 }
 
 function isSameContent(a: Content, b: Content): boolean {
-  return isSame(a.outline, b.outline) && a.hidden === b.hidden;
+  return isSameValue(a.outline, b.outline) && a.hidden === b.hidden;
 }
 
 /** A plain pillar that stays plain is saved as a value, because tasks and policy definitions also accept that form. */
-function toChange(pillar: PillarView, { outline, hidden }: Content): Change {
+function toChange(pillar: PillarView, { outline, hidden }: Content): PendingChange {
   if (isWholeSecret(pillar)) return { pillar, value: outline };
-  const value = pillar.outline === undefined && !hidden ? plainOf(outline) : undefined;
+  const value = pillar.outline === undefined && !hidden ? outlineToValue(outline) : undefined;
   return value === undefined ? { pillar, value: outline, asOutline: { hidden } } : { pillar, value };
 }

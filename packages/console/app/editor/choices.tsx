@@ -8,7 +8,7 @@ type RadioGroupProps<T extends string> = {
   onChoose: (chosen: T) => void;
 };
 
-export function Choice<T extends string>({ label, options, chosen, onChoose }: RadioGroupProps<T>) {
+export function RadioGroup<T extends string>({ label, options, chosen, onChoose }: RadioGroupProps<T>) {
   const name = useId();
   return (
     <div class="choice" role="radiogroup" aria-label={label}>
@@ -24,7 +24,7 @@ export function Choice<T extends string>({ label, options, chosen, onChoose }: R
 
 type CheckboxProps = { isOn: boolean; onChange: (isOn: boolean) => void; children: ComponentChildren };
 
-export function Check({ isOn, onChange, children }: CheckboxProps) {
+export function Checkbox({ isOn, onChange, children }: CheckboxProps) {
   return (
     <label class="check">
       <input type="checkbox" checked={isOn} onChange={() => onChange(!isOn)} />
@@ -39,9 +39,12 @@ export function useAcknowledgedWarning(warning: string | undefined, checkboxLabe
   const notice = warning && (
     <>
       <p class="alarm">{warning}</p>
-      <Check isOn={acknowledged === warning} onChange={(isOn) => setAcknowledged(isOn ? warning : undefined)}>
+      <Checkbox
+        isOn={acknowledged === warning}
+        onChange={(isOn) => setAcknowledged(isOn ? warning : undefined)}
+      >
         {checkboxLabel}
-      </Check>
+      </Checkbox>
     </>
   );
   return { isSettled: warning === undefined || acknowledged === warning, notice };

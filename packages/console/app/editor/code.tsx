@@ -5,19 +5,19 @@ import { Compartment, type Extension, Transaction } from '@codemirror/state';
 import { EditorView, keymap, lineNumbers } from '@codemirror/view';
 import type { RefObject } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { completions } from './complete.ts';
-import { type Entry, toEntry } from './entry.ts';
-import { highlights, invisibles, markLines, theme } from './look.ts';
+import { createAutocomplete } from './complete.ts';
+import { type EditorEntry, toEntry } from './entry.ts';
+import { editorTheme, invisibleCharHighlighting, markLines, outlineHighlighting } from './look.ts';
 
 type CodeEditorProps = {
-  entry: Entry;
+  entry: EditorEntry;
   isSecret: boolean;
   takesFocus: boolean;
   /** The lines that have a remark. */
   lines: number[];
   view: RefObject<EditorView | null>;
   getPaths: () => Promise<string[]>;
-  onChange: (entry: Entry) => void;
+  onChange: (entry: EditorEntry) => void;
 };
 
 const markedLinesCompartment = new Compartment();
@@ -35,7 +35,7 @@ const searchExtensions = [
  * Renders CodeMirror in a shadow root, the only place where its way of adding styles satisfies the content security
  * policy.
  */
-export function Code(props: CodeEditorProps) {
+export function CodeEditor(props: CodeEditorProps) {
   const { entry, isSecret, lines, view } = props;
   const host = useRef<HTMLDivElement>(null);
   const latestProps = useRef(props);
@@ -78,7 +78,7 @@ function buildExtensions(getProps: () => CodeEditorProps): Extension {
   const { entry, isSecret } = getProps();
   const isOutline = entry.syntax !== 'text' && !isSecret;
   return [
-    theme,
+    editorTheme,
     lineNumbers(),
     history(),
     markedLinesCompartment.of([]),
@@ -89,12 +89,12 @@ function buildExtensions(getProps: () => CodeEditorProps): Extension {
       class: isSecret ? 'masked' : '',
     }),
     // The search field would show the selected part of a secret unmasked.
-    isSecret ? [] : [invisibles, searchExtensions],
+    isSecret ? [] : [invisibleCharHighlighting, searchExtensions],
     // The YAML mode also handles JSON.
     isOutline
-      ? [yaml(), highlights]
+      ? [yaml(), outlineHighlighting]
       : keymap.of([{ key: 'Enter', run: insertNewline, shift: insertNewline }]),
-    isOutline ? completions(() => getProps().getPaths()) : [],
+    isOutline ? createAutocomplete(() => getProps().getPaths()) : [],
     // Leave Ctrl-Enter and Escape to the surrounding form. Tab is unbound, so it moves the focus out of the editor.
     keymap.of([
       { key: 'Mod-Enter', run: () => true },

@@ -29,7 +29,7 @@ const PATH = /(?:!(?:secret-)?ref(?:":\s*"|\s+["']?)|(?<!\$)\$\{)([^\s"'}]*)$/u;
 const RECIPE = /!generate\s+([\w-]*)$/u;
 
 /** Completes markers, and the paths of references. */
-export function completions(getPaths: () => Promise<string[]>): Extension {
+export function createAutocomplete(getPaths: () => Promise<string[]>): Extension {
   // By default, CodeMirror also swallows an Escape pressed right after typing, even if no list is open.
   const closeList = (view: EditorView) => completionStatus(view.state) === 'active' && closeCompletion(view);
   const bindings = completionKeymap.map((binding) =>

@@ -1,5 +1,5 @@
 // Reports what happened to a pillar while it was being edited.
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { hasStatus } from '../api/client.ts';
 import { refresh, useLoad } from '../api/load.ts';
@@ -10,14 +10,14 @@ import { describeScope } from '../lib/scopes.ts';
 import type { Draft } from './drafts.ts';
 import { closeEditor } from './task.ts';
 
-export type Place = Pick<Draft, 'name' | 'pillarenv'>;
+export type PillarLocation = Pick<Draft, 'name' | 'pillarenv'>;
 
 /** Returns a phrase such as `moved from db to base`, or an empty string if the pillar was neither moved nor renamed. */
-export function describeMove(from: Place, to: Place): string {
+export function describeMove(from: PillarLocation, to: PillarLocation): string {
   const [oldScope, newScope] = [from, to].map(({ pillarenv }) => describeScope(pillarenv).name);
   return [
     ...(from.pillarenv === to.pillarenv ? [] : [`moved from ${oldScope} to ${newScope}`]),
-    ...(from.name === to.name ? [] : [`renamed from ${showName(from.name)} to ${showName(to.name)}`]),
+    ...(from.name === to.name ? [] : [`renamed from ${formatName(from.name)} to ${formatName(to.name)}`]),
   ].join(' and ');
 }
 
@@ -25,7 +25,7 @@ export function describeMove(from: Place, to: Place): string {
  * Shows how many minions a save affects after a move. It fetches the count again, because the form's count is for the
  * old location.
  */
-export function Reach({ pid, pillarenv }: { pid: string; pillarenv: string }) {
+export function MoveImpact({ pid, pillarenv }: { pid: string; pillarenv: string }) {
   const { data } = useImpact(pid);
   const minions =
     data && `, where it is in force on ${formatCount(data.reached - data.overridden, 'minion')}`;
@@ -41,7 +41,7 @@ export function Reach({ pid, pillarenv }: { pid: string; pillarenv: string }) {
  * Detects from a failed save that the pillar was deleted, and then returns a `notice`. `onFailure` rethrows all other
  * errors.
  */
-export function useGone(pid: string, isInitiallyDeleted = false) {
+export function useDeletedNotice(pid: string, isInitiallyDeleted = false) {
   const [isDeleted, setIsDeleted] = useState(isInitiallyDeleted);
   const onFailure = (error: unknown) => {
     if (!hasStatus(error, 404)) throw error;

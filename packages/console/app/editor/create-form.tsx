@@ -1,43 +1,43 @@
-import { describeValue, showName, type Value } from '@colonnade/value/json';
+import { describeValue, formatName, type Value } from '@colonnade/value/json';
 import {
-  contentOf,
+  createMarker,
+  describeFieldPath,
+  getMarkerContent,
+  listMarkers,
   mapMarkers,
-  markerOf,
-  markersIn,
-  plainOf,
-  showPath,
-  withoutState,
+  outlineToValue,
+  stripGeneratedState,
 } from '@colonnade/value/outline';
 import { useMemo } from 'preact/hooks';
-import { seesEstate } from '../api/client.ts';
+import { canReadEstate } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
-import { mayOn } from '../api/rights.ts';
+import { hasPermissionOn } from '../api/rights.ts';
 import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { showFully } from '../lib/values.ts';
-import { announce } from '../parts/toast.tsx';
-import { changedFields, keptFields, reorderedLists } from './by-field.ts';
-import { Choice } from './choices.tsx';
-import { type Body, type Creation, create } from './create.ts';
+import { formatFullValue } from '../lib/values.ts';
+import { showToast } from '../parts/toast.tsx';
+import { findKeptFields, findReorderedLists, pickChangedFields } from './by-field.ts';
+import { RadioGroup } from './choices.tsx';
+import { createPillar, type NewPillarBody, type PillarCreation } from './create.ts';
 import {
   DraftForm,
-  endDraft,
-  HiddenCheck,
+  finishDraft,
+  HiddenCheckbox,
   MarkerHint,
-  toHolder,
-  type Update,
+  toDiffSide,
+  type UpdateDraft,
   useDraft,
-  useReadableSecret,
+  usePlaintextSecretWarning,
 } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
-import { type Entry, type Remark, readEntry, toEntry, writeAs } from './entry.ts';
+import { type EditorDiagnostic, type EditorEntry, formatEntry, parseEntry, toEntry } from './entry.ts';
 import { useMerge } from './merge-choice.tsx';
-import { RecipeFields, toMarker } from './recipe.tsx';
-import { hasSecretFields, remarkOnText, unsealedFields } from './remarks.ts';
-import { Result } from './result.tsx';
-import { countMinions, minionOf } from './scope.ts';
+import { RecipeFields, toGenerateMarker } from './recipe.tsx';
+import { findUnsealedFields, getTextDiagnostics, hasSecretFields } from './remarks.ts';
+import { ResultPreview } from './result.tsx';
+import { countMinions, getScopeMinion } from './scope.ts';
 import { useSecretType } from './secret-type.tsx';
-import type { CreateTask, Opening } from './task.ts';
+import type { CreateTask, EditorRequest } from './task.ts';
 import { ValueField } from './value-field.tsx';
 import { describeDraft } from './waiting.tsx';
 
@@ -47,42 +47,42 @@ const KIND_LABELS = { plain: 'Plain', secret: 'Secret', generated: 'Generated' }
 const DEFAULT_CHOICES: Choices = { sort: 'plain', recipe: {} };
 
 /** Creates a pillar: one with a new name, or one that overrides what a scope inherits. */
-export function CreateForm({ task: requestedTask, minion: shownMinion }: Opening<CreateTask>) {
+export function CreateForm({ task: requestedTask, minion: shownMinion }: EditorRequest<CreateTask>) {
   const [draft, update] = useDraft(requestedTask, () => createDraft(requestedTask));
   // Compare a saved draft with the value it started from, or it would undo changes that others have made since.
   const task = draft.task as CreateTask;
   const { name, pillarenv, entry, hidden, choices = DEFAULT_CHOICES } = draft;
   const initialValue = useMemo(() => getInitialValue(task), []);
   const isSecret = choices.sort === 'secret';
-  const parsed = useMemo(() => readEntry(entry, isSecret), [entry, isSecret]);
+  const parsed = useMemo(() => parseEntry(entry, isSecret), [entry, isSecret]);
   const merge = useMerge(draft, initialValue, update);
   const typedValue = parsed.isEmpty ? undefined : parsed.value;
   const valueToWrite =
     merge.isOn && typedValue !== undefined
-      ? changedFields(initialValue, typedValue, merge.appends)
+      ? pickChangedFields(initialValue, typedValue, merge.appends)
       : typedValue;
-  const value = choices.sort === 'generated' ? toMarker(choices.recipe) : valueToWrite;
+  const value = choices.sort === 'generated' ? toGenerateMarker(choices.recipe) : valueToWrite;
   const problems = isSecret ? checkHiddenSecret(value, hidden) : findMissingSecrets(value ?? null);
   const body = value === undefined || problems.length > 0 ? undefined : toBody(value, isSecret, hidden);
   const creation = body && { pillarenv, name, body, merges: merge.isOn };
   const nameProblem = findNameProblem(draft, task);
   const typeWarning = useSecretType({ pid: undefined, clock: 0, is_secret: isSecret }, value);
-  const plaintextWarning = useReadableSecret(entry, choices.sort === 'plain', initialValue);
+  const plaintextWarning = usePlaintextSecretWarning(entry, choices.sort === 'plain', initialValue);
   const keptPaths =
-    merge.isMerged && typedValue !== undefined ? keptFields(initialValue, typedValue, merge.appends) : [];
-  const reorderedPaths = merge.appends ? reorderedLists(initialValue, typedValue) : [];
+    merge.isMerged && typedValue !== undefined ? findKeptFields(initialValue, typedValue, merge.appends) : [];
+  const reorderedPaths = merge.appends ? findReorderedLists(initialValue, typedValue) : [];
   const isReady =
     name !== '' &&
     nameProblem === undefined &&
     merge.isKnown &&
     typeWarning.isSettled &&
     plaintextWarning.isSettled;
-  const minion = minionOf(pillarenv) ?? shownMinion;
-  const save = async (newPillar: Creation, reason: string) => {
-    const undo = await create(newPillar, reason);
+  const minion = getScopeMinion(pillarenv) ?? shownMinion;
+  const save = async (newPillar: PillarCreation, reason: string) => {
+    const undo = await createPillar(newPillar, reason);
     const valueSuffix = isSecret ? `: ${describeValue(value ?? null)}` : '';
-    announce(`${showName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`, undo);
-    endDraft(task);
+    showToast(`${formatName(name)} was created for ${describeScope(pillarenv).name}${valueSuffix}.`, undo);
+    finishDraft(task);
   };
   return (
     <DraftForm
@@ -105,17 +105,17 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: Opening
           {typeWarning.notice}
           {plaintextWarning.notice}
           {merge.notice}
-          {creation && minion && task.name !== undefined && choices.sort === 'plain' && seesEstate() && (
-            <Result minion={minion} creation={creation} options={merge.options} />
+          {creation && minion && task.name !== undefined && choices.sort === 'plain' && canReadEstate() && (
+            <ResultPreview minion={minion} creation={creation} options={merge.options} />
           )}
           {value !== undefined && !isSecret && (
             <>
               <h4>To be saved</h4>
-              <p class="big mono block">{showFully(toHolder({ outline: value, hidden }))}</p>
+              <p class="big mono block">{formatFullValue(toDiffSide({ outline: value, hidden }))}</p>
             </>
           )}
           {choices.sort === 'plain' && <MarkerHint draft={draft} />}
-          <HiddenCheck draft={draft} update={update} />
+          <HiddenCheckbox draft={draft} update={update} />
         </>
       }
     >
@@ -129,15 +129,15 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: Opening
           entry={entry}
           isSecret={isSecret}
           remarks={[
-            ...remarkOnText(entry, parsed, isSecret),
+            ...getTextDiagnostics(entry, parsed, isSecret),
             ...problems,
             ...keptPaths.map((path) => ({
-              text: `A merge removes nothing, so ${showPath([name, ...path])} keeps what it inherits`,
+              text: `A merge removes nothing, so ${describeFieldPath([name, ...path])} keeps what it inherits`,
             })),
             ...reorderedPaths.map((path) => ({
-              text: `A merge appends, so ${showPath([name, ...path])} keeps its order, and new items come last`,
+              text: `A merge appends, so ${describeFieldPath([name, ...path])} keeps its order, and new items come last`,
             })),
-            ...unsealedFields(isSecret ? null : (initialValue ?? null), value ?? null).map((path) => ({
+            ...findUnsealedFields(isSecret ? null : (initialValue ?? null), value ?? null).map((path) => ({
               text: `${path} would not be secret here`,
             })),
           ]}
@@ -152,7 +152,7 @@ export function CreateForm({ task: requestedTask, minion: shownMinion }: Opening
   );
 }
 
-function FormHeader({ draft, task, update }: { draft: Draft; task: CreateTask; update: Update }) {
+function FormHeader({ draft, task, update }: { draft: Draft; task: CreateTask; update: UpdateDraft }) {
   const { choices = DEFAULT_CHOICES } = draft;
   const chooseKind = (sort: Choices['sort']) =>
     update({
@@ -190,7 +190,7 @@ function FormHeader({ draft, task, update }: { draft: Draft; task: CreateTask; u
           </select>
         </label>
       )}
-      <Choice label="Kind" options={KIND_LABELS} chosen={choices.sort} onChoose={chooseKind} />
+      <RadioGroup label="Kind" options={KIND_LABELS} chosen={choices.sort} onChoose={chooseKind} />
     </div>
   );
 }
@@ -206,12 +206,12 @@ function createDraft(task: CreateTask): Draft {
 /** Stored secrets cannot be copied from another pillar, so each becomes an empty `!secret`. */
 function getInitialValue({ start }: CreateTask): Value | undefined {
   if (start === undefined) return undefined;
-  return mapMarkers(withoutState(start), ({ tag, marker }) =>
-    tag === '!sealed' ? markerOf('!secret', null) : marker,
+  return mapMarkers(stripGeneratedState(start), ({ tag, marker }) =>
+    tag === '!sealed' ? createMarker('!secret', null) : marker,
   );
 }
 
-function getInitialEntry(task: CreateTask): Entry {
+function getInitialEntry(task: CreateTask): EditorEntry {
   const initialValue = getInitialValue(task);
   return initialValue === undefined ? { text: '', syntax: 'yaml' } : toEntry(initialValue);
 }
@@ -220,40 +220,45 @@ function getInitialEntry(task: CreateTask): Entry {
  * Returns the editor's content after switching between plain and secret. Plain text carries over into a secret, but
  * text typed as a secret is never unmasked.
  */
-function getEntryForKind(kind: Choices['sort'], { entry, choices }: Draft, task: CreateTask): Entry {
+function getEntryForKind(kind: Choices['sort'], { entry, choices }: Draft, task: CreateTask): EditorEntry {
   if (kind !== 'secret') return choices?.sort === 'secret' ? (choices.plain ?? getInitialEntry(task)) : entry;
   if (entry.text === getInitialEntry(task).text) return toEntry('');
   if (entry.syntax !== 'yaml') return entry;
   // A secret is never parsed as YAML, so convert a mapping or list to JSON to preserve its type.
-  const value = plainOf(readEntry(entry, false).value ?? null);
-  return typeof value === 'object' && value !== null ? writeAs('json', value) : { ...entry, syntax: 'text' };
+  const value = outlineToValue(parseEntry(entry, false).value ?? null);
+  return typeof value === 'object' && value !== null
+    ? formatEntry('json', value)
+    : { ...entry, syntax: 'text' };
 }
 
-function toBody(value: Value, isSecret: boolean, hidden: boolean): Body {
+function toBody(value: Value, isSecret: boolean, hidden: boolean): NewPillarBody {
   // Only an outline can be hidden.
-  if (isSecret) return hidden ? { outline: markerOf('!secret', value), hidden } : { value, is_secret: true };
-  const plain = hidden ? undefined : plainOf(value);
+  if (isSecret)
+    return hidden ? { outline: createMarker('!secret', value), hidden } : { value, is_secret: true };
+  const plain = hidden ? undefined : outlineToValue(value);
   return plain === undefined ? { outline: value, hidden } : { value: plain };
 }
 
 /** A hidden secret is stored as a single `!secret`, which can hold only a scalar. */
-function checkHiddenSecret(value: Value | undefined, hidden: boolean): Remark[] {
+function checkHiddenSecret(value: Value | undefined, hidden: boolean): EditorDiagnostic[] {
   const text =
     'A hidden secret must be a single string, number or boolean. Uncheck “Hidden”, or choose “Plain” and mark each field with !secret';
   return hidden && typeof value === 'object' ? [{ text }] : [];
 }
 
-function findMissingSecrets(outline: Value): Remark[] {
-  return markersIn(outline)
-    .filter(({ tag, marker }) => tag === '!secret' && contentOf(marker) === null)
-    .map(({ path }) => ({ text: `Type the secret for ${showPath(path)} after its !secret` }));
+function findMissingSecrets(outline: Value): EditorDiagnostic[] {
+  return listMarkers(outline)
+    .filter(({ tag, marker }) => tag === '!secret' && getMarkerContent(marker) === null)
+    .map(({ path }) => ({ text: `Type the secret for ${describeFieldPath(path)} after its !secret` }));
 }
 
 function findNameProblem({ name, pillarenv }: Draft, task: CreateTask): string | undefined {
   if (name === '' || task.name !== undefined) return undefined;
-  if (showName(name) !== name)
-    return `The name ${showName(name)} starts or ends with a space, or contains an invisible character.`;
-  return mayOn('pillar:write', { pillarenv, name }) ? undefined : 'Your role does not cover this name.';
+  if (formatName(name) !== name)
+    return `The name ${formatName(name)} starts or ends with a space, or contains an invisible character.`;
+  return hasPermissionOn('pillar:write', { pillarenv, name })
+    ? undefined
+    : 'Your role does not cover this name.';
 }
 
 /**

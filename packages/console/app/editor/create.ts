@@ -1,26 +1,26 @@
 // Creates a pillar. For a partial override, it first turns on merging for that name in the scope.
 import type { PillarView } from '@colonnade/contracts';
-import { entriesOf, isMapping, objectOf, showName, type Value } from '@colonnade/value/json';
+import { formatName, isMapping, orderedEntries, toOrderedObject, type Value } from '@colonnade/value/json';
 import { isTransient } from '../api/load.ts';
-import { ifTaken, restore, saveValue } from '../api/pillars.ts';
-import { Proposed, write } from '../api/write.ts';
-import { describeScope, targetOf } from '../lib/scopes.ts';
-import { announceProposed } from '../parts/toast.tsx';
-import { MERGE_OPTIONS, readSeen } from './scope.ts';
+import { explainNameConflict, restorePillar, saveValue } from '../api/pillars.ts';
+import { Proposed, submitWrite } from '../api/write.ts';
+import { describeScope, toApiTarget } from '../lib/scopes.ts';
+import { showProposedToast } from '../parts/toast.tsx';
+import { MERGE_OPTIONS_PILLAR, readVisiblePillars } from './scope.ts';
 
-export type Body = { value: Value; is_secret?: boolean } | { outline: Value; hidden: boolean };
-export type Creation = { pillarenv: string; name: string; body: Body; merges: boolean };
+export type NewPillarBody = { value: Value; is_secret?: boolean } | { outline: Value; hidden: boolean };
+export type PillarCreation = { pillarenv: string; name: string; body: NewPillarBody; merges: boolean };
 type Undo = () => Promise<unknown>;
 
 /**
  * `options` is the value that the scope's `colonnade_merge` needs in order to merge a name. It is undefined if the name
  * is already merged.
  */
-export type Merging = { own?: PillarView; options?: Value; appends: boolean };
+export type MergeSettings = { own?: PillarView; options?: Value; appends: boolean };
 
 /** @throws ApiError */
-export async function readMerging(pillarenv: string, name: string): Promise<Merging> {
-  const pillars = await readSeen(pillarenv, MERGE_OPTIONS);
+export async function readMergeSettings(pillarenv: string, name: string): Promise<MergeSettings> {
+  const pillars = await readVisiblePillars(pillarenv, MERGE_OPTIONS_PILLAR);
   const entries = pillars.flatMap(listStrategies);
   const defaults = entries.flatMap(([, entry]) => (isMapping(entry) ? [entry.default] : []));
   const explicitStrategy = entries.findLast(([key, entry]) => key === name && !isMapping(entry))?.[1];
@@ -29,26 +29,29 @@ export async function readMerging(pillarenv: string, name: string): Promise<Merg
   const ownPillar = pillars.find((pillar) => pillar.pillarenv === pillarenv);
   return {
     own: ownPillar,
-    options: objectOf([...(ownPillar ? listStrategies(ownPillar) : []), [name, 'deep']]),
+    options: toOrderedObject([...(ownPillar ? listStrategies(ownPillar) : []), [name, 'deep']]),
     appends: false,
   };
 }
 
 function listStrategies({ value }: PillarView): [string, Value][] {
-  return isMapping(value) ? entriesOf(value) : [];
+  return isMapping(value) ? orderedEntries(value) : [];
 }
 
 /**
  * Never overwrites an existing pillar.
  * @returns a function that undoes the creation
- * @throws the errors of `write`
+ * @throws the errors of `submitWrite`
  */
-export async function create({ pillarenv, name, body, merges }: Creation, reason: string): Promise<Undo> {
+export async function createPillar(
+  { pillarenv, name, body, merges }: PillarCreation,
+  reason: string,
+): Promise<Undo> {
   // Turn on merging first, or minions would briefly get only the changed fields.
   const undoMerging = merges ? await enableMerging(pillarenv, name, reason) : undefined;
   const pillar = await postPillar(pillarenv, name, body, reason).catch(async (error) => {
     if (undoMerging === undefined) throw error;
-    const savedNote = `${MERGE_OPTIONS} of ${describeScope(pillarenv).name} now merges ${showName(name)}`;
+    const savedNote = `${MERGE_OPTIONS_PILLAR} of ${describeScope(pillarenv).name} now merges ${formatName(name)}`;
     if (error instanceof Proposed) throw new Proposed(error.id, `${savedNote}.`);
     // Without a response, the pillar may have been created after all, so merging must stay on.
     const isRolledBack =
@@ -61,31 +64,36 @@ export async function create({ pillarenv, name, body, merges }: Creation, reason
     throw error;
   });
   return async () => {
-    await restore(pillar, pillar.clock, 'deleted');
+    await restorePillar(pillar, pillar.clock, 'deleted');
     await undoMerging?.();
   };
 }
 
 async function enableMerging(pillarenv: string, name: string, reason: string): Promise<Undo | undefined> {
-  const { own, options } = await readMerging(pillarenv, name);
+  const { own, options } = await readMergeSettings(pillarenv, name);
   if (options === undefined) return undefined;
   try {
     const saved = await (own
       ? saveValue(own, options, reason)
-      : postPillar(pillarenv, MERGE_OPTIONS, { value: options }, reason));
-    return () => restore(saved, saved.clock, own?.clock ?? 'deleted');
+      : postPillar(pillarenv, MERGE_OPTIONS_PILLAR, { value: options }, reason));
+    return () => restorePillar(saved, saved.clock, own?.clock ?? 'deleted');
   } catch (error) {
     if (!(error instanceof Proposed)) throw error;
     // Stop here, because a second proposal could be applied without the first.
-    announceProposed([error.id]);
+    showProposedToast([error.id]);
     throw new Error(
-      `the change to ${MERGE_OPTIONS} has been proposed. Save this draft again once the proposal is applied`,
+      `the change to ${MERGE_OPTIONS_PILLAR} has been proposed. Save this draft again once the proposal is applied`,
     );
   }
 }
 
-function postPillar(pillarenv: string, name: string, body: Body, reason: string): Promise<PillarView> {
+function postPillar(
+  pillarenv: string,
+  name: string,
+  body: NewPillarBody,
+  reason: string,
+): Promise<PillarView> {
   const target = { pillarenv, name };
-  const request = { body: { ...targetOf(pillarenv), name, ...body } };
-  return write('POST /pillars', request, target, reason).catch(ifTaken(target));
+  const request = { body: { ...toApiTarget(pillarenv), name, ...body } };
+  return submitWrite('POST /pillars', request, target, reason).catch(explainNameConflict(target));
 }

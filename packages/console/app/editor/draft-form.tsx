@@ -1,26 +1,26 @@
 // The draft state and the layout that all editor forms share.
 import type { Value } from '@colonnade/value/json';
-import { plainOf } from '@colonnade/value/outline';
-import { tagsIn } from '@colonnade/value/yaml';
+import { outlineToValue } from '@colonnade/value/outline';
+import { findMarkerTags } from '@colonnade/value/yaml';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Holder } from '../lib/values.ts';
-import { Confirm } from '../parts/confirm.tsx';
+import type { ValueHolder } from '../lib/values.ts';
+import { ConfirmForm } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
 import { SafeguardList, useSafeguards } from '../parts/safeguards.tsx';
-import { Check, useAcknowledgedWarning } from './choices.tsx';
-import { type Draft, dropDraft, findDraft, mayHoldSecret, putDraft } from './drafts.ts';
-import type { Entry } from './entry.ts';
+import { Checkbox, useAcknowledgedWarning } from './choices.tsx';
+import { type Draft, dropDraft, findDraft, mightContainSecret, putDraft } from './drafts.ts';
+import type { EditorEntry } from './entry.ts';
 import { hasSecretTag } from './secrecy.ts';
-import { closeEditor, keyOf, opening, type Task } from './task.ts';
+import { closeEditor, type EditorTask, editorRequest, getDraftKey } from './task.ts';
 
-export type Update = (change: Partial<Draft>) => void;
+export type UpdateDraft = (change: Partial<Draft>) => void;
 
 /** Returns the task's existing draft, or a new one. A draft is kept only while it differs from a new one. */
-export function useDraft(task: Task, createDraft: () => Draft): [Draft, Update] {
+export function useDraft(task: EditorTask, createDraft: () => Draft): [Draft, UpdateDraft] {
   const [initialDraft] = useState(createDraft);
   const [draft, setDraft] = useState(() => findDraft(task) ?? initialDraft);
-  const update: Update = (change) => {
+  const update: UpdateDraft = (change) => {
     // Drop the preview, or "Save all" would save the text from before this edit.
     const next = { ...draft, preview: undefined, ...change };
     next.isSecret ||= draft.isSecret || hasSecretTag(next.entry.text);
@@ -36,15 +36,15 @@ function serializeContent({ name, entry, hidden, choices }: Draft): string {
 }
 
 /** Drops a draft that was saved, proposed or discarded, and closes its editor. */
-export function endDraft(task: Task): void {
+export function finishDraft(task: EditorTask): void {
   dropDraft(task);
   // The user may have opened another draft while this one was being saved.
-  if (opening.value && keyOf(opening.value.task) === keyOf(task)) closeEditor();
+  if (editorRequest.value && getDraftKey(editorRequest.value.task) === getDraftKey(task)) closeEditor();
 }
 
 /** Prepares an outline for the diff, as a plain value if it has no markers. */
-export function toHolder({ outline, hidden }: { outline: Value; hidden: boolean }): Holder {
-  const value = plainOf(outline);
+export function toDiffSide({ outline, hidden }: { outline: Value; hidden: boolean }): ValueHolder {
+  const value = outlineToValue(outline);
   return value === undefined ? { outline, hidden } : { value, hidden };
 }
 
@@ -65,7 +65,7 @@ type FormProps = {
 /** Lays out the field and its outcome side by side, above the buttons. */
 export function DraftForm({ draft, title, action, onSave, otherButton, head, outcome, children }: FormProps) {
   const hasDraft = findDraft(draft.task) !== undefined;
-  const finish = () => endDraft(draft.task);
+  const finish = () => finishDraft(draft.task);
   const safeguards = useSafeguards(draft.pillarenv);
   const isHeld = Boolean(safeguards.data?.covering.length);
   const buttons = (
@@ -75,7 +75,7 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
     </>
   );
   return (
-    <Confirm
+    <ConfirmForm
       title={title}
       action={action}
       isHeld={isHeld}
@@ -94,21 +94,21 @@ export function DraftForm({ draft, title, action, onSave, otherButton, head, out
           <SafeguardList loaded={safeguards} pillarenv={draft.pillarenv} name={draft.name} />
           <small class="faint">
             Ctrl-Enter saves. Escape keeps the draft
-            {mayHoldSecret(draft)
+            {mightContainSecret(draft)
               ? ' until you reload: it may hold a secret, so it stays in memory.'
               : ' in this tab.'}
           </small>
         </section>
       </div>
-    </Confirm>
+    </ConfirmForm>
   );
 }
 
-export function HiddenCheck({ draft, update }: { draft: Draft; update: Update }) {
+export function HiddenCheckbox({ draft, update }: { draft: Draft; update: UpdateDraft }) {
   return (
-    <Check isOn={draft.hidden} onChange={(hidden) => update({ hidden })}>
+    <Checkbox isOn={draft.hidden} onChange={(hidden) => update({ hidden })}>
       Hidden: minions get it only through references
-    </Check>
+    </Checkbox>
   );
 }
 
@@ -116,14 +116,14 @@ export function HiddenCheck({ draft, update }: { draft: Draft; update: Update })
  * Asks for confirmation before a new `!secret` is saved as readable text.
  * @param stored the pillar's current value
  */
-export function useReadableSecret({ text, syntax }: Entry, isPlain: boolean, stored?: Value) {
+export function usePlaintextSecretWarning({ text, syntax }: EditorEntry, isPlain: boolean, stored?: Value) {
   const countSegments = (value: Value | undefined) =>
     typeof value === 'string' ? value.split('!secret').length : 1;
   const isNew =
     isPlain &&
     syntax === 'text' &&
     countSegments(text) > countSegments(stored) &&
-    tagsIn(text).includes('!secret');
+    findMarkerTags(text).includes('!secret');
   return useAcknowledgedWarning(
     isNew
       ? 'In Text mode, the secret after !secret stays readable. To encrypt it, choose “YAML”.'

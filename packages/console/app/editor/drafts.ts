@@ -1,18 +1,18 @@
 // Unsaved edits. They live in memory, and are written to sessionStorage only between page loads.
 import type { PillarView } from '@colonnade/contracts';
-import { orderedText, parseValue } from '@colonnade/value/json';
+import { parseValue, stringifyOrdered } from '@colonnade/value/json';
 import { effect, signal } from '@preact/signals';
 import { user } from '../api/client.ts';
-import type { Entry } from './entry.ts';
-import type { Change } from './save.ts';
-import { hasDoubtfulTag } from './secrecy.ts';
-import { keyOf, type MinionId, type Task } from './task.ts';
+import type { EditorEntry } from './entry.ts';
+import type { PendingChange } from './save.ts';
+import { hasSuspiciousTag } from './secrecy.ts';
+import { type EditorTask, getDraftKey, type MinionId } from './task.ts';
 
 export type Draft = {
-  task: Task;
+  task: EditorTask;
   name: string;
   pillarenv: string;
-  entry: Entry;
+  entry: EditorEntry;
   hidden: boolean;
   /** Whether the draft has ever held a secret. Once true, it stays true. */
   isSecret: boolean;
@@ -24,10 +24,10 @@ export type Draft = {
     recipe: Record<string, string>;
     onlyChanges?: boolean;
     /** The text that was typed before the user switched to Secret. */
-    plain?: Entry;
+    plain?: EditorEntry;
   };
   /** If set, this minion's screen shows the draft as if it were saved. */
-  preview?: { minion: MinionId; change: Change };
+  preview?: { minion: MinionId; change: PendingChange };
 };
 
 type DraftStore = { owner: string | undefined; all: readonly Draft[] };
@@ -39,31 +39,31 @@ const USER_DATA_FIELDS = new Set(['value', 'outline', 'start']);
 const draftStore = signal<DraftStore>({ owner: undefined, all: [] });
 
 /** Returns the signed-in user's drafts, oldest first. */
-export function allDrafts(): readonly Draft[] {
+export function listDrafts(): readonly Draft[] {
   return draftStore.value.owner === user.value?.sub ? draftStore.value.all : [];
 }
 
-export function findDraft(task: Task): Draft | undefined {
-  return allDrafts().find((draft) => keyOf(draft.task) === keyOf(task));
+export function findDraft(task: EditorTask): Draft | undefined {
+  return listDrafts().find((draft) => getDraftKey(draft.task) === getDraftKey(task));
 }
 
 export function putDraft(draft: Draft): void {
   draftStore.value = { ...draftStore.value, all: [...listDraftsExcept(draft.task), draft] };
 }
 
-export function dropDraft(task: Task): void {
+export function dropDraft(task: EditorTask): void {
   draftStore.value = { ...draftStore.value, all: listDraftsExcept(task) };
 }
 
-function listDraftsExcept(task: Task): Draft[] {
-  return draftStore.value.all.filter((draft) => keyOf(draft.task) !== keyOf(task));
+function listDraftsExcept(task: EditorTask): Draft[] {
+  return draftStore.value.all.filter((draft) => getDraftKey(draft.task) !== getDraftKey(task));
 }
 
 /**
  * Keeps drafts with this name out of sessionStorage. After a pillar is sealed, its drafts and those of its overrides
  * still contain the old value.
  */
-export function keepInMemory(name: string): void {
+export function keepDraftsInMemory(name: string): void {
   const drafts = draftStore.value.all.map((draft) =>
     draft.name === name ? { ...draft, isSecret: true } : draft,
   );
@@ -71,15 +71,15 @@ export function keepInMemory(name: string): void {
 }
 
 /** Whether a draft must stay in memory. */
-export function mayHoldSecret({ isSecret, entry }: Draft): boolean {
-  return isSecret || hasDoubtfulTag(entry.text);
+export function mightContainSecret({ isSecret, entry }: Draft): boolean {
+  return isSecret || hasSuspiciousTag(entry.text);
 }
 
 /**
  * Restores drafts from the previous page load and stores them for the next. They are discarded when a different user
  * signs in.
  */
-export function keepDrafts(): void {
+export function setUpDraftPersistence(): void {
   try {
     restoreDrafts();
   } catch (error) {
@@ -95,7 +95,7 @@ export function keepDrafts(): void {
   addEventListener('pageshow', ({ persisted }) => persisted && sessionStorage.removeItem(STORAGE_KEY));
   addEventListener('beforeunload', (event) => {
     // Closing the tab loses all drafts, but the redirect to the issuer loses only those that are kept in memory.
-    if (draftStore.value.all.some((draft) => user.value !== undefined || mayHoldSecret(draft)))
+    if (draftStore.value.all.some((draft) => user.value !== undefined || mightContainSecret(draft)))
       event.preventDefault();
   });
 }
@@ -110,10 +110,10 @@ function restoreDrafts(): void {
 }
 
 function storeDrafts(): void {
-  const drafts = draftStore.value.all.filter((draft) => !mayHoldSecret(draft));
+  const drafts = draftStore.value.all.filter((draft) => !mightContainSecret(draft));
   if (drafts.length === 0) return;
   const text = JSON.stringify({ ...draftStore.value, all: drafts }, (key, field) =>
-    USER_DATA_FIELDS.has(key) && field !== undefined ? orderedText(field) : field,
+    USER_DATA_FIELDS.has(key) && field !== undefined ? stringifyOrdered(field) : field,
   );
   sessionStorage.setItem(STORAGE_KEY, text);
 }

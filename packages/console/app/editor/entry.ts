@@ -1,57 +1,68 @@
 // Converts between values and the editor's text.
-import { asExactText, asJson, asText, readTyped, type Typed, type Value } from '@colonnade/value/json';
-import { checkOutline, markersIn, showPath } from '@colonnade/value/outline';
-import { asOutlineYaml, createKeyFinder, outlineToYaml } from '@colonnade/value/yaml';
-import { isSame, writeJson } from '../lib/values.ts';
+import {
+  asExactText,
+  asJson,
+  asText,
+  type ParsedInput,
+  parseUserInput,
+  type Value,
+} from '@colonnade/value/json';
+import { checkOutline, describeFieldPath, listMarkers } from '@colonnade/value/outline';
+import { asOutlineYaml, createKeyLineFinder, outlineToYaml } from '@colonnade/value/yaml';
+import { formatJson, isSameValue } from '../lib/values.ts';
 
 export type Syntax = 'text' | 'yaml' | 'json';
 /** The editor's content. The editor turns CRLF into LF, so `isCrlf` records the original line endings. */
-export type Entry = { text: string; syntax: Syntax; isCrlf?: boolean };
+export type EditorEntry = { text: string; syntax: Syntax; isCrlf?: boolean };
 /** A message for the user. Line numbers start at 1. */
-export type Remark = { text: string; line?: number };
-export type Reading = Partial<Typed> & { fault?: Remark };
+export type EditorDiagnostic = { text: string; line?: number };
+export type ParsedEntry = Partial<ParsedInput> & { fault?: EditorDiagnostic };
 
 /** The maximum nesting depth that pillar-api allows. */
 const MAX_DEPTH = 32;
 
 /** A string with mixed line endings is edited as JSON, where each line ending is visible. */
-export function toEntry(value: Value): Entry {
-  if (typeof value !== 'string') return writeAs('yaml', value);
+export function toEntry(value: Value): EditorEntry {
+  if (typeof value !== 'string') return formatEntry('yaml', value);
   if (!value.includes('\r')) return { text: value, syntax: 'text' };
-  if (/[\r\n]/u.test(value.replaceAll('\r\n', ''))) return writeAs('json', value);
+  if (/[\r\n]/u.test(value.replaceAll('\r\n', ''))) return formatEntry('json', value);
   return { text: value.replaceAll('\r\n', '\n'), syntax: 'text', isCrlf: true };
 }
 
-export function writeAs(syntax: 'yaml' | 'json', value: Value): Entry {
-  return { text: syntax === 'yaml' ? outlineToYaml(value) : writeJson(value, '\n'), syntax };
+export function formatEntry(syntax: 'yaml' | 'json', value: Value): EditorEntry {
+  return { text: syntax === 'yaml' ? outlineToYaml(value) : formatJson(value, '\n'), syntax };
 }
 
 /**
  * Converts the text when switching between YAML and JSON, or when the value is still the one that the editor started
  * with. Otherwise the text is left alone, because the user is choosing how to interpret it.
  */
-export function switchSyntax(entry: Entry, syntax: Syntax, initialValue: Value | undefined): Entry {
-  const { value, isEmpty } = readEntry(entry, false);
-  const isUntouched = isSame(value, initialValue);
+export function switchSyntax(
+  entry: EditorEntry,
+  syntax: Syntax,
+  initialValue: Value | undefined,
+): EditorEntry {
+  const { value, isEmpty } = parseEntry(entry, false);
+  const isUntouched = isSameValue(value, initialValue);
   if (value === undefined || isEmpty) return { ...entry, syntax };
   if (syntax === 'text') {
     const asPlainText = isUntouched ? toEntry(value) : undefined;
     return asPlainText?.syntax === 'text' ? asPlainText : { ...entry, syntax };
   }
-  return isUntouched || entry.syntax !== 'text' ? writeAs(syntax, value) : { ...entry, syntax };
+  return isUntouched || entry.syntax !== 'text' ? formatEntry(syntax, value) : { ...entry, syntax };
 }
 
 /**
  * Parses an outline or the value of a secret. As in the CLI, a single-line secret loses its trailing newline, which the
  * user cannot see.
  */
-export function readEntry({ text, syntax, isCrlf }: Entry, isSecret: boolean): Reading {
+export function parseEntry({ text, syntax, isCrlf }: EditorEntry, isSecret: boolean): ParsedEntry {
   const exactText = (isCrlf && syntax === 'text' ? text.replaceAll('\n', '\r\n') : text).toWellFormed();
   const format = { text: isSecret ? asText : asExactText, yaml: asOutlineYaml, json: asJson }[syntax];
   if (syntax !== 'text' && text.trim() === '') return { isEmpty: true };
-  let parsed: Typed | undefined;
+  let parsed: ParsedInput | undefined;
   try {
-    parsed = readTyped(exactText, format);
+    parsed = parseUserInput(exactText, format);
     if (!isSecret) checkOutline(parsed.value, MAX_DEPTH);
     return syntax === 'yaml' && parsed.isEmpty ? { isEmpty: true } : parsed;
   } catch (error) {
@@ -67,11 +78,11 @@ export function readEntry({ text, syntax, isCrlf }: Entry, isSecret: boolean): R
  * list's line.
  */
 function findMarkerLine(text: string, outline: Value, message: string): number | undefined {
-  const marker = markersIn(outline).find(({ path }) => message.startsWith(`${showPath(path)}: `));
+  const marker = listMarkers(outline).find(({ path }) => message.startsWith(`${describeFieldPath(path)}: `));
   if (marker === undefined) return undefined;
   const listStepIndex = marker.path.findIndex((step) => typeof step === 'number');
   try {
-    return createKeyFinder(text)(
+    return createKeyLineFinder(text)(
       marker.path.slice(0, listStepIndex === -1 ? undefined : listStepIndex).map(String),
     );
   } catch {
@@ -84,7 +95,7 @@ function findMarkerLine(text: string, outline: Value, message: string): number |
  * Reads a file into an entry. The extension selects YAML or JSON, and other files are read as text, as in the CLI.
  * @throws Error
  */
-export async function readFile(file: File, isSecret: boolean): Promise<Entry> {
+export async function readFileAsEntry(file: File, isSecret: boolean): Promise<EditorEntry> {
   const text = decodeUtf8(await file.arrayBuffer());
   const normalized = text.replace(/^\ufeff/u, '').replaceAll(/\r\n?/gu, '\n');
   if (/\.json$/iu.test(file.name)) return { text: normalized, syntax: 'json' };

@@ -2,9 +2,9 @@
 import { ChangeForm } from './change-form.tsx';
 import { CreateForm } from './create-form.tsx';
 import { FieldForm } from './field-form.tsx';
-import type { Opening } from './task.ts';
+import type { EditorRequest } from './task.ts';
 
-export function Form({ task, minion }: Opening) {
+export function Form({ task, minion }: EditorRequest) {
   if (task.kind === 'create') return <CreateForm task={task} minion={minion} />;
   return task.kind === 'change' ? <ChangeForm task={task} minion={minion} /> : <FieldForm task={task} />;
 }

@@ -1,22 +1,22 @@
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { useLoad } from '../api/load.ts';
-import { address, linkTo } from '../lib/address.ts';
+import { linkTo, route } from '../lib/address.ts';
 import { focusOn } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { Await } from '../parts/states.tsx';
-import { closeEditor, keyOf, type Opening, opening } from './task.ts';
+import { closeEditor, type EditorRequest, editorRequest, getDraftKey } from './task.ts';
 
 /** Hosts the editor dialog. It sits outside the screens, so the editor stays open if a screen fails to load. */
 export function EditorHost() {
-  const request = opening.value;
-  const screen = linkTo(address.value.path);
+  const request = editorRequest.value;
+  const screen = linkTo(route.value.path);
   // Switching screens or signing out closes the editor.
   useLayoutEffect(() => closeEditor, [screen]);
-  return request ? <Dialog key={keyOf(request.task)} opened={request} /> : null;
+  return request ? <Dialog key={getDraftKey(request.task)} opened={request} /> : null;
 }
 
-function Dialog({ opened }: { opened: Opening }) {
+function Dialog({ opened }: { opened: EditorRequest }) {
   const dialog = useRef<HTMLDialogElement>(null);
   // Load on demand, because CodeMirror and the YAML parser are larger than the rest of the console.
   const loaded = useLoad(() => import('./forms.tsx'), []);

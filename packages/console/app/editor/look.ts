@@ -14,7 +14,7 @@ import {
 import { escapeInvisible } from '@colonnade/value/json';
 import { tags } from '@lezer/highlight';
 
-export const theme = EditorView.theme({
+export const editorTheme = EditorView.theme({
   '&': { height: '100%' },
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { fontFamily: 'var(--mono)', lineHeight: '20px' },
@@ -59,7 +59,7 @@ export const theme = EditorView.theme({
 });
 
 /** Shows invisible characters, except tabs, the way `explain` does. */
-export const invisibles = highlightSpecialChars({
+export const invisibleCharHighlighting = highlightSpecialChars({
   specialChars: /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u2065\u{e0000}-\u{e007f}]/gu,
   render(code) {
     const span = document.createElement('span');
@@ -75,7 +75,7 @@ const markerDecorator = new MatchDecorator({
 });
 
 /** Highlights field names, comments and markers. */
-export const highlights: Extension = [
+export const outlineHighlighting: Extension = [
   syntaxHighlighting(
     HighlightStyle.define([
       { tag: tags.propertyName, fontWeight: '600' },

@@ -1,14 +1,14 @@
-import { showName, type Value } from '@colonnade/value/json';
+import { formatName, type Value } from '@colonnade/value/json';
 import { useLoad } from '../api/load.ts';
-import { mayOn } from '../api/rights.ts';
-import { definitionOf } from '../lib/policies.ts';
+import { hasPermissionOn } from '../api/rights.ts';
+import { toPolicyDefinition } from '../lib/policies.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { hasFields } from './by-field.ts';
-import { Check } from './choices.tsx';
-import { readMerging } from './create.ts';
-import type { Update } from './draft-form.tsx';
+import { Checkbox } from './choices.tsx';
+import { readMergeSettings } from './create.ts';
+import type { UpdateDraft } from './draft-form.tsx';
 import type { Draft } from './drafts.ts';
-import { MERGE_OPTIONS, minionOf } from './scope.ts';
+import { getScopeMinion, MERGE_OPTIONS_PILLAR } from './scope.ts';
 import type { CreateTask } from './task.ts';
 
 /**
@@ -19,11 +19,11 @@ import type { CreateTask } from './task.ts';
 export function useMerge(
   { task, name, pillarenv, choices }: Draft,
   inheritedValue: Value | undefined,
-  update: Update,
+  update: UpdateDraft,
 ) {
   const isCompound = hasFields(inheritedValue) || Array.isArray(inheritedValue);
-  const canMerge = isCompound && name !== MERGE_OPTIONS && definitionOf(name) === undefined;
-  const { data, error } = useLoad(() => (canMerge ? readMerging(pillarenv, name) : undefined), []);
+  const canMerge = isCompound && name !== MERGE_OPTIONS_PILLAR && toPolicyDefinition(name) === undefined;
+  const { data, error } = useLoad(() => (canMerge ? readMergeSettings(pillarenv, name) : undefined), []);
   const mergeOff = {
     isOn: false,
     isMerged: false,
@@ -43,19 +43,20 @@ export function useMerge(
   const { appends } = data;
   const isMerged = data.options === undefined;
   if (Array.isArray(inheritedValue) && !appends) return mergeOff;
-  if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return mergeOff;
+  if (!isMerged && !hasPermissionOn('pillar:write', { pillarenv, name: MERGE_OPTIONS_PILLAR }))
+    return mergeOff;
   const { secretsBelow = [], hiddenBelow = [] } = isMerged ? {} : (task as CreateTask);
   const isHarmless = secretsBelow.length === 0 && hiddenBelow.length === 0;
   // Merging is off by default in a collection, because it would also change how its minions' overrides are applied.
-  const isOn = choices.onlyChanges ?? (isMerged || (minionOf(pillarenv) !== undefined && isHarmless));
+  const isOn = choices.onlyChanges ?? (isMerged || (getScopeMinion(pillarenv) !== undefined && isHarmless));
   const notice = (
     <>
-      <Check isOn={isOn} onChange={(onlyChanges) => update({ choices: { ...choices, onlyChanges } })}>
+      <Checkbox isOn={isOn} onChange={(onlyChanges) => update({ choices: { ...choices, onlyChanges } })}>
         Set only the fields that I change, and inherit the others
-      </Check>
+      </Checkbox>
       {isMerged && (
         <p class="faint">
-          The layers of {showName(name)} are merged{appends && ', and their lists are appended'}.
+          The layers of {formatName(name)} are merged{appends && ', and their lists are appended'}.
         </p>
       )}
       {secretsBelow.length > 0 && (
@@ -65,14 +66,15 @@ export function useMerge(
       )}
       {hiddenBelow.length > 0 && (
         <p class={isOn ? 'alarm' : 'faint'}>
-          If this is checked, minions get {showName(name)} only through references, because it is hidden in{' '}
+          If this is checked, minions get {formatName(name)} only through references, because it is hidden in{' '}
           {formatScopeNames(hiddenBelow)}.
         </p>
       )}
       {isOn && !isMerged && (
         <p class="faint">
-          This adds <code>{showName(name)}: deep</code> to {MERGE_OPTIONS} of {describeScope(pillarenv).name}.
-          All its layers are then merged there, also those that are overridden now.
+          This adds <code>{formatName(name)}: deep</code> to {MERGE_OPTIONS_PILLAR} of{' '}
+          {describeScope(pillarenv).name}. All its layers are then merged there, also those that are
+          overridden now.
         </p>
       )}
     </>

@@ -1,6 +1,6 @@
-import { objectOf, type Value } from '@colonnade/value/json';
-import { markerOf } from '@colonnade/value/outline';
-import { Check, Choice } from './choices.tsx';
+import { toOrderedObject, type Value } from '@colonnade/value/json';
+import { createMarker } from '@colonnade/value/outline';
+import { Checkbox, RadioGroup } from './choices.tsx';
 
 /** The form's values, keyed by recipe option. */
 type Recipe = Record<string, string>;
@@ -32,7 +32,7 @@ const OPTIONS: Record<string, Option[]> = {
 };
 
 /** Builds the `!generate` marker from the form. pillar-api validates its options. */
-export function toMarker({ type = 'password', per, previous, ...optionValues }: Recipe): Value {
+export function toGenerateMarker({ type = 'password', per, previous, ...optionValues }: Recipe): Value {
   const members: [string, Value][] = [['type', type]];
   for (const { id } of OPTIONS[type] ?? []) {
     const text = optionValues[id]?.trim();
@@ -40,7 +40,7 @@ export function toMarker({ type = 'password', per, previous, ...optionValues }: 
   }
   if (per) members.push(['per', 'minion']);
   if (previous) members.push(['previous', true]);
-  return markerOf('!generate', objectOf(members));
+  return createMarker('!generate', toOrderedObject(members));
 }
 
 function parseOption(id: string, text: string): Value {
@@ -53,7 +53,7 @@ export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (
   const setOption = (id: string, text: string) => onChange({ ...recipe, [id]: text });
   return (
     <div class="recipe">
-      <Choice<string>
+      <RadioGroup<string>
         label="Type"
         options={TYPES}
         chosen={type}
@@ -72,12 +72,15 @@ export function RecipeFields({ recipe, onChange }: { recipe: Recipe; onChange: (
           />
         </label>
       ))}
-      <Check isOn={Boolean(recipe.per)} onChange={(isOn) => setOption('per', isOn ? 'minion' : '')}>
+      <Checkbox isOn={Boolean(recipe.per)} onChange={(isOn) => setOption('per', isOn ? 'minion' : '')}>
         Each minion gets its own value
-      </Check>
-      <Check isOn={Boolean(recipe.previous)} onChange={(isOn) => setOption('previous', isOn ? 'true' : '')}>
+      </Checkbox>
+      <Checkbox
+        isOn={Boolean(recipe.previous)}
+        onChange={(isOn) => setOption('previous', isOn ? 'true' : '')}
+      >
         Minions also get the previous value
-      </Check>
+      </Checkbox>
     </div>
   );
 }

@@ -1,13 +1,24 @@
 // Warnings about values that can be saved but may not mean what the user intended.
 import { describeOmission, describeRespelling, type Value } from '@colonnade/value/json';
-import { contentOf, findField, isInSecret, markersIn, plainOf, showPath } from '@colonnade/value/outline';
-import type { Entry, Reading, Remark } from './entry.ts';
+import {
+  describeFieldPath,
+  findField,
+  getMarkerContent,
+  isInSecret,
+  listMarkers,
+  outlineToValue,
+} from '@colonnade/value/outline';
+import type { EditorDiagnostic, EditorEntry, ParsedEntry } from './entry.ts';
 
 /** Returns the parse error, or warnings about places where the parsed value differs from what was typed. */
-export function remarkOnText({ text, syntax }: Entry, parsed: Reading, isSecret: boolean): Remark[] {
+export function getTextDiagnostics(
+  { text, syntax }: EditorEntry,
+  parsed: ParsedEntry,
+  isSecret: boolean,
+): EditorDiagnostic[] {
   const { value = null, fault, respellings = [], omissions = [] } = parsed;
   if (fault !== undefined) return [{ ...fault, text: `This cannot be saved: ${fault.text}` }];
-  const toLineDiagnostic = (line: number, message: string): Remark => ({
+  const toLineDiagnostic = (line: number, message: string): EditorDiagnostic => ({
     line,
     text: `Line ${line}: ${message}`,
   });
@@ -27,40 +38,44 @@ export function remarkOnText({ text, syntax }: Entry, parsed: Reading, isSecret:
 }
 
 /** Warns about secrets and generated values that a change would lose. */
-export function remarkOnChange(before: Value, after: Value): Remark[] {
+export function getChangeDiagnostics(before: Value, after: Value): EditorDiagnostic[] {
   return [
-    ...unsealedFields(before, after).map((path) => `${path} is no longer secret`),
+    ...findUnsealedFields(before, after).map((path) => `${path} is no longer secret`),
     ...findDroppedRecipes(before, after).map((path) => `The generated value at ${path} is dropped`),
   ].map((text) => ({ text }));
 }
 
 export function hasNewSecret(outline: Value): boolean {
-  return markersIn(outline).some(({ tag, marker }) => tag === '!secret' && contentOf(marker) !== null);
+  return listMarkers(outline).some(
+    ({ tag, marker }) => tag === '!secret' && getMarkerContent(marker) !== null,
+  );
 }
 
 export function hasSecretFields(outline: Value): boolean {
-  return markersIn(outline).some(({ tag }) => tag === '!sealed' || tag === '!secret' || tag === '!generate');
+  return listMarkers(outline).some(
+    ({ tag }) => tag === '!sealed' || tag === '!secret' || tag === '!generate',
+  );
 }
 
 /**
  * Returns the paths of secret fields that would become plain values. List items are skipped, because they may have
  * moved.
  */
-export function unsealedFields(before: Value, after: Value): string[] {
-  return markersIn(before).flatMap(({ tag, path }) => {
+export function findUnsealedFields(before: Value, after: Value): string[] {
+  return listMarkers(before).flatMap(({ tag, path }) => {
     const keys = path.filter((step) => typeof step === 'string');
     const isSecret = tag === '!sealed' || tag === '!secret';
     const newValue = isSecret && keys.length === path.length ? findField(after, keys)?.value : undefined;
-    return newValue === undefined || plainOf(newValue) === undefined ? [] : [showPath(path)];
+    return newValue === undefined || outlineToValue(newValue) === undefined ? [] : [describeFieldPath(path)];
   });
 }
 
 /** Returns the paths of generated values that would be lost. Moving a recipe to another path also loses its value. */
 function findDroppedRecipes(before: Value, after: Value): string[] {
   const [oldPaths = [], newPaths = []] = [before, after].map((outline) =>
-    markersIn(outline)
+    listMarkers(outline)
       .filter(({ tag }) => tag === '!generate')
-      .map(({ path }) => showPath(path)),
+      .map(({ path }) => describeFieldPath(path)),
   );
   return oldPaths.filter((path) => !newPaths.includes(path));
 }

@@ -1,13 +1,16 @@
 import type { PillarView } from '@colonnade/contracts';
-import { showName, type Value } from '@colonnade/value/json';
+import { formatName, type Value } from '@colonnade/value/json';
 import { ApiError, hasStatus } from '../api/client.ts';
 import { saveOutline, saveValue } from '../api/pillars.ts';
 
 /** An unsaved value and the version that it is meant to replace. */
-export type Change = { pillar: PillarView; value: Value; asOutline?: { hidden: boolean } };
+export type PendingChange = { pillar: PillarView; value: Value; asOutline?: { hidden: boolean } };
 
 /** @throws the errors of `write`; 412 if there is a newer version; 404 if the pillar was deleted */
-export async function saveChange({ pillar, value, asOutline }: Change, reason: string): Promise<PillarView> {
+export async function saveChange(
+  { pillar, value, asOutline }: PendingChange,
+  reason: string,
+): Promise<PillarView> {
   try {
     return await (asOutline
       ? saveOutline(pillar, value, reason, asOutline.hidden)
@@ -16,7 +19,7 @@ export async function saveChange({ pillar, value, asOutline }: Change, reason: s
     if (!hasStatus(error, 404)) throw error;
     throw new ApiError(
       404,
-      `${showName(pillar.name)} is gone. Open its draft from the top bar to see what you can do`,
+      `${formatName(pillar.name)} is gone. Open its draft from the top bar to see what you can do`,
     );
   }
 }

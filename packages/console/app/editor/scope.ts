@@ -1,23 +1,23 @@
 // Looks up the pillars and minions that are visible from a scope.
 import type { PillarView } from '@colonnade/contracts';
 import { collectionEnv, minionEnv, parseEnv } from '@colonnade/contracts/pillarenv';
-import { entriesOf, type Value } from '@colonnade/value/json';
-import { isGeneratedName, outlineOf, writeReference } from '@colonnade/value/outline';
-import { call, seesEstate } from '../api/client.ts';
-import { PAGE_ROWS, readPages } from '../api/load.ts';
-import { definitionOf } from '../lib/policies.ts';
+import { orderedEntries, type Value } from '@colonnade/value/json';
+import { formatReference, isGeneratedName, valueToOutline } from '@colonnade/value/outline';
+import { callApi, canReadEstate } from '../api/client.ts';
+import { PAGE_SIZE, readPages } from '../api/load.ts';
+import { toPolicyDefinition } from '../lib/policies.ts';
 import { hasFields } from './by-field.ts';
 import type { MinionId } from './task.ts';
 
 /** The name of the pillar that configures how other pillars are merged. */
-export const MERGE_OPTIONS = 'colonnade_merge';
+export const MERGE_OPTIONS_PILLAR = 'colonnade_merge';
 
 const MAX_PILLARS = 2000;
 /** The maximum number of scopes that a search accepts. */
 const MAX_SCOPES = 100;
 
 /** Returns undefined unless the scope belongs to a single minion. */
-export function minionOf(pillarenv: string): MinionId | undefined {
+export function getScopeMinion(pillarenv: string): MinionId | undefined {
   const env = parseEnv(pillarenv);
   return env.kind === 'minion' ? { master: env.master, minion_id: env.minionId } : undefined;
 }
@@ -26,12 +26,12 @@ export function minionOf(pillarenv: string): MinionId | undefined {
  * Reads the pillars that every minion in a scope gets, most general first.
  * @throws ApiError
  */
-export async function readSeen(pillarenv: string, name?: string): Promise<PillarView[]> {
+export async function readVisiblePillars(pillarenv: string, name?: string): Promise<PillarView[]> {
   const scopes = (await readScopes(pillarenv)).slice(-MAX_SCOPES);
   const pillars = await readPages(
     (cursor) =>
-      call('POST /pillars/search', {
-        body: { scopes, limit: BigInt(PAGE_ROWS), ...(name && { name }), ...(cursor && { cursor }) },
+      callApi('POST /pillars/search', {
+        body: { scopes, limit: BigInt(PAGE_SIZE), ...(name && { name }), ...(cursor && { cursor }) },
       }),
     MAX_PILLARS,
   );
@@ -40,11 +40,11 @@ export async function readSeen(pillarenv: string, name?: string): Promise<Pillar
 
 async function readScopes(pillarenv: string): Promise<string[]> {
   const env = parseEnv(pillarenv);
-  const minion = minionOf(pillarenv);
-  if (minion !== undefined && seesEstate())
-    return (await call('GET /explain', { query: { ...minion, values: 'omit' } })).scopes;
+  const minion = getScopeMinion(pillarenv);
+  if (minion !== undefined && canReadEstate())
+    return (await callApi('GET /explain', { query: { ...minion, values: 'omit' } })).scopes;
   if (env.kind !== 'collection') return [...new Set(['base', pillarenv])];
-  const { ancestors, owner } = await call('GET /collections/:id', { params: { id: env.collectionId } });
+  const { ancestors, owner } = await callApi('GET /collections/:id', { params: { id: env.collectionId } });
   return ['base', ...ancestors.map(({ id }) => collectionEnv(id, owner)), pillarenv];
 }
 
@@ -52,21 +52,23 @@ async function readScopes(pillarenv: string): Promise<string[]> {
  * Lists the paths that a reference can use, for the minion if one is given and otherwise for the scope.
  * @throws ApiError
  */
-export async function readPaths(pillarenv: string, minion?: MinionId): Promise<string[]> {
-  const pillars = await readSeen(minion ? minionEnv(minion.minion_id, minion.master) : pillarenv);
+export async function readReferencePaths(pillarenv: string, minion?: MinionId): Promise<string[]> {
+  const pillars = await readVisiblePillars(minion ? minionEnv(minion.minion_id, minion.master) : pillarenv);
   const paths = pillars
     .filter(
       (pillar) =>
-        pillar.name !== MERGE_OPTIONS && !isGeneratedName(pillar.name) && !definitionOf(pillar.name, pillar),
+        pillar.name !== MERGE_OPTIONS_PILLAR &&
+        !isGeneratedName(pillar.name) &&
+        !toPolicyDefinition(pillar.name, pillar),
     )
-    .flatMap(({ name, value, outline }) => listPaths(name, outline ?? outlineOf(value), []));
+    .flatMap(({ name, value, outline }) => listPaths(name, outline ?? valueToOutline(value), []));
   return [...new Set(paths)];
 }
 
 function listPaths(name: string, outline: Value, steps: string[]): string[] {
-  const members = hasFields(outline) ? entriesOf(outline) : [];
+  const members = hasFields(outline) ? orderedEntries(outline) : [];
   return [
-    writeReference(name, steps),
+    formatReference(name, steps),
     ...members.flatMap(([key, member]) => listPaths(name, member, [...steps, key])),
   ];
 }
@@ -78,8 +80,8 @@ function listPaths(name: string, outline: Value, steps: string[]): string[] {
 export async function countMinions(pillarenv: string, signal: AbortSignal): Promise<number | undefined> {
   const env = parseEnv(pillarenv);
   if (env.kind === 'minion') return 1;
-  if (!seesEstate()) return undefined;
-  const { minions, collections } = await call('GET /counts', { signal });
+  if (!canReadEstate()) return undefined;
+  const { minions, collections } = await callApi('GET /counts', { signal });
   if (env.kind === 'collection') return collections.find(({ id }) => id === env.collectionId)?.minions;
   return pillarenv === 'base' ? minions : undefined;
 }

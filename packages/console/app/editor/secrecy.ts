@@ -10,6 +10,6 @@ export function hasSecretTag(text: string): boolean {
 }
 
 /** Whether the text contains a tag that is not known to be harmless, such as a misspelled `!secret`. */
-export function hasDoubtfulTag(text: string): boolean {
+export function hasSuspiciousTag(text: string): boolean {
   return hasSecretTag(text) || SUSPICIOUS_TAG.test(text);
 }

@@ -1,16 +1,16 @@
 import type { PillarView } from '@colonnade/contracts';
 import {
   describeValue,
-  nameType,
-  tryJson,
-  typeOfValue,
+  describeValueType,
+  getValueType,
+  tryParseJson,
   type Value,
   type ValueType,
 } from '@colonnade/value/json';
-import { call } from '../api/client.ts';
+import { callApi } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
 import { useAcknowledgedWarning } from './choices.tsx';
-import { readEntry } from './entry.ts';
+import { parseEntry } from './entry.ts';
 
 /**
  * Prevents a secret's type from changing unnoticed. `notice` describes what would be saved and asks for confirmation if
@@ -25,7 +25,7 @@ export function useSecretType(
     // An older pillar-api does not have this route.
     (signal) =>
       is_secret && pid !== undefined
-        ? call('GET /pillars/:pid/type', { params: { pid }, query: { field }, signal }).catch(() => ({
+        ? callApi('GET /pillars/:pid/type', { params: { pid }, query: { field }, signal }).catch(() => ({
             type: null,
           }))
         : undefined,
@@ -35,7 +35,7 @@ export function useSecretType(
   const canCheck = is_secret && value !== undefined && !isLoading;
   const warning = useAcknowledgedWarning(
     canCheck ? getTypeWarning(value, loaded.data?.type ?? null) : undefined,
-    `Save it as ${nameType(typeOfValue(value ?? null))}`,
+    `Save it as ${describeValueType(getValueType(value ?? null))}`,
   );
   const notice = canCheck && (
     <>
@@ -47,19 +47,19 @@ export function useSecretType(
 }
 
 function getTypeWarning(value: Value, oldType: ValueType | null): string | undefined {
-  const type = typeOfValue(value);
+  const type = getValueType(value);
   if (oldType === type) return undefined;
-  const parsed = typeof value === 'string' ? tryJson(value) : undefined;
-  const jsonType = parsed && typeOfValue(parsed.value);
-  const hint = jsonType && ` For ${nameType(jsonType)}, choose “JSON”.`;
+  const parsed = typeof value === 'string' ? tryParseJson(value) : undefined;
+  const jsonType = parsed && getValueType(parsed.value);
+  const hint = jsonType && ` For ${describeValueType(jsonType)}, choose “JSON”.`;
   if (oldType !== null)
-    return `The secret would change from ${nameType(oldType)} to ${nameType(type)}.${jsonType === oldType ? hint : describeJsonProblem(value)}`;
+    return `The secret would change from ${describeValueType(oldType)} to ${describeValueType(type)}.${jsonType === oldType ? hint : describeJsonProblem(value)}`;
   return jsonType === 'mapping' || jsonType === 'list' ? `This text looks like JSON.${hint}` : undefined;
 }
 
 /** Explains why a string that starts like JSON is not valid JSON. Returns an empty string for any other value. */
 function describeJsonProblem(text: Value): string {
   if (typeof text !== 'string' || !/^\s*[[{]/u.test(text)) return '';
-  const { fault } = readEntry({ text, syntax: 'json' }, true);
+  const { fault } = parseEntry({ text, syntax: 'json' }, true);
   return fault === undefined ? '' : ` It is not valid JSON: ${fault.text}.`;
 }

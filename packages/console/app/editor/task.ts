@@ -22,27 +22,31 @@ export type CreateTask = {
   hiddenBelow?: readonly string[];
 };
 
-export type Task = ChangeTask | FieldTask | CreateTask;
+export type EditorTask = ChangeTask | FieldTask | CreateTask;
 export type MinionId = { master: string; minion_id: string };
 
 /** `minion` is set when the editor is opened from a minion's screen. */
-export type Opening<T extends Task = Task> = { task: T; minion?: MinionId; onClose?: () => void };
+export type EditorRequest<T extends EditorTask = EditorTask> = {
+  task: T;
+  minion?: MinionId;
+  onClose?: () => void;
+};
 
-export const opening = signal<Opening | undefined>(undefined);
+export const editorRequest = signal<EditorRequest | undefined>(undefined);
 
-export function openEditor(request: Opening): void {
-  opening.value = request;
+export function openEditor(request: EditorRequest): void {
+  editorRequest.value = request;
 }
 
 /** Closes the editor and keeps its draft. */
 export function closeEditor(): void {
-  const request = opening.peek();
-  opening.value = undefined;
+  const request = editorRequest.peek();
+  editorRequest.value = undefined;
   request?.onClose?.();
 }
 
 /** Tasks with the same key share a draft. */
-export function keyOf(task: Task): string {
+export function getDraftKey(task: EditorTask): string {
   if (task.kind === 'create') return JSON.stringify([task.pillarenv, task.name ?? null]);
   return task.kind === 'field' ? `${task.pid} ${task.field}` : task.pid;
 }

@@ -5,24 +5,30 @@ import { useMemo, useRef, useState } from 'preact/hooks';
 import { useAction } from '../api/load.ts';
 import { Button } from '../parts/controls.tsx';
 import { ActionError } from '../parts/states.tsx';
-import { Check, Choice } from './choices.tsx';
-import { Code, goToLine } from './code.tsx';
-import { type Entry, type Remark, readFile, type Syntax, switchSyntax } from './entry.ts';
-import { readPaths } from './scope.ts';
+import { Checkbox, RadioGroup } from './choices.tsx';
+import { CodeEditor, goToLine } from './code.tsx';
+import {
+  type EditorDiagnostic,
+  type EditorEntry,
+  readFileAsEntry,
+  type Syntax,
+  switchSyntax,
+} from './entry.ts';
+import { readReferencePaths } from './scope.ts';
 import type { MinionId } from './task.ts';
 
 type FieldProps = {
-  entry: Entry;
+  entry: EditorEntry;
   /** Whether the whole text is a secret and must be masked. */
   isSecret: boolean;
-  remarks: Remark[];
+  remarks: EditorDiagnostic[];
   /** The value that the editor started with. */
   first?: Value;
   /** References can name the pillars of this pillarenv. */
   pillarenv: string;
   minion?: MinionId;
   takesFocus?: boolean;
-  onChange: (entry: Entry) => void;
+  onChange: (entry: EditorEntry) => void;
 };
 
 const MAX_DIAGNOSTICS_SHOWN = 3;
@@ -49,16 +55,16 @@ export function ValueField({
   return (
     <div class="value-field">
       <div class="row">
-        <Choice
+        <RadioGroup
           label="Read as"
           options={isSecret ? SECRET_SYNTAXES : SYNTAXES}
           chosen={entry.syntax}
           onChoose={chooseSyntax}
         />
         {entry.syntax === 'text' && entry.isCrlf !== undefined && (
-          <Check isOn={entry.isCrlf} onChange={(isCrlf) => onChange({ ...entry, isCrlf })}>
+          <Checkbox isOn={entry.isCrlf} onChange={(isCrlf) => onChange({ ...entry, isCrlf })}>
             Lines end with CRLF
-          </Check>
+          </Checkbox>
         )}
         {!isSecret && isLong(entry.text) && (
           <Button onClick={() => view.current && openSearchPanel(view.current)}>Find</Button>
@@ -69,13 +75,13 @@ export function ValueField({
             type="file"
             onChange={({ currentTarget }) => {
               const [file] = currentTarget.files ?? [];
-              if (file !== undefined) run(() => readFile(file, isSecret).then(onChange));
+              if (file !== undefined) run(() => readFileAsEntry(file, isSecret).then(onChange));
               currentTarget.value = '';
             }}
           />
         </label>
       </div>
-      <Code
+      <CodeEditor
         entry={entry}
         isSecret={isSecret}
         takesFocus={takesFocus}
@@ -116,7 +122,7 @@ function usePaths(pillarenv: string, minion: MinionId | undefined) {
   const getPaths = useMemo(() => {
     let paths: Promise<string[]> | undefined;
     return () => {
-      paths ??= readPaths(pillarenv, minion).catch((error: Error) => {
+      paths ??= readReferencePaths(pillarenv, minion).catch((error: Error) => {
         setPathsError(error);
         return [];
       });

@@ -1,14 +1,14 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { formatCount } from '../lib/format.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { allDrafts, type Draft, dropDraft, mayHoldSecret } from './drafts.ts';
-import { keyOf, openEditor } from './task.ts';
+import { type Draft, dropDraft, listDrafts, mightContainSecret } from './drafts.ts';
+import { getDraftKey, openEditor } from './task.ts';
 
 /** Shows the number of unsaved drafts on every screen, with a link to each. */
-export function WaitingDrafts() {
-  const drafts = allDrafts();
+export function DraftsMenu() {
+  const drafts = listDrafts();
   if (drafts.length === 0) return null;
   return (
     <>
@@ -23,7 +23,7 @@ export function WaitingDrafts() {
       </button>
       <ul id="drafts" popover="auto" aria-label="Drafts">
         {drafts.map((draft) => (
-          <li key={keyOf(draft.task)}>
+          <li key={getDraftKey(draft.task)}>
             <Button class="link" onClick={() => openEditor({ task: draft.task })}>
               {describeDraft(draft)}
             </Button>
@@ -34,7 +34,7 @@ export function WaitingDrafts() {
             >
               <Icon name="close" />
             </Button>
-            {mayHoldSecret(draft) && (
+            {mightContainSecret(draft) && (
               <small class="faint">May contain a secret, so it will be lost on reload.</small>
             )}
           </li>
@@ -46,5 +46,5 @@ export function WaitingDrafts() {
 
 /** Returns a label such as `nginx for shops`. */
 export function describeDraft({ name, pillarenv }: Pick<Draft, 'name' | 'pillarenv'>): string {
-  return `${showName(name) || 'a new pillar'} for ${describeScope(pillarenv).name}`;
+  return `${formatName(name) || 'a new pillar'} for ${describeScope(pillarenv).name}`;
 }

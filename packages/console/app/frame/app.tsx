@@ -1,14 +1,14 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { useEffect, useErrorBoundary, useRef } from 'preact/hooks';
-import { call, seesEstate, user } from '../api/client.ts';
-import { type Loaded, useLoad } from '../api/load.ts';
-import { readWaiting } from '../api/proposals.ts';
+import { callApi, canReadEstate, user } from '../api/client.ts';
+import { type LoadState, useLoad } from '../api/load.ts';
+import { readWaitingProposals } from '../api/proposals.ts';
 import { useRoleTree } from '../api/rights.ts';
 import { EditorHost } from '../editor/host.tsx';
-import { address, go, linkTo } from '../lib/address.ts';
+import { linkTo, navigate, route } from '../lib/address.ts';
 import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
-import { EmptyState, NotCovered } from '../parts/states.tsx';
+import { AccessDenied, EmptyState } from '../parts/states.tsx';
 import { Toast } from '../parts/toast.tsx';
 import { Activity } from '../screens/activity/activity.tsx';
 import { Collections } from '../screens/collections/collections.tsx';
@@ -21,7 +21,7 @@ import { Proposals } from '../screens/proposals/proposals.tsx';
 import { System } from '../screens/system/system.tsx';
 import { isView } from '../screens/system/views.ts';
 import { Tokens } from '../screens/tokens/tokens.tsx';
-import { screensWithKeys } from './screens.ts';
+import { listShortcutScreens } from './screens.ts';
 import { SignIn } from './sign-in.tsx';
 import { TopBar } from './top-bar.tsx';
 import { WriteDialog } from './write-dialog.tsx';
@@ -35,7 +35,7 @@ export function App() {
 }
 
 function Console() {
-  const { path } = address.value;
+  const { path } = route.value;
   const [screen = 'overview'] = path;
   const view = findSystemView(path);
   const pollIntervalMs =
@@ -45,11 +45,15 @@ function Console() {
         ? BADGE_POLL_MS
         : SYSTEM_POLL_MS;
   const health = useLoad(
-    (signal) => (seesEstate() ? call('GET /health', { signal }) : undefined),
+    (signal) => (canReadEstate() ? callApi('GET /health', { signal }) : undefined),
     [pollIntervalMs],
     pollIntervalMs,
   );
-  const waitingProposals = useLoad(readWaiting, [screen === 'proposals' && linkTo(path)], BADGE_POLL_MS);
+  const waitingProposals = useLoad(
+    readWaitingProposals,
+    [screen === 'proposals' && linkTo(path)],
+    BADGE_POLL_MS,
+  );
   useRoleTree();
   useScreenShortcuts();
   useEffect(() => {
@@ -77,7 +81,7 @@ function findSystemView([screen, view = 'diagram']: readonly string[]) {
   return screen === 'system' && isView(view) ? view : undefined;
 }
 
-function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport> }) {
+function Screen({ path, health }: { path: string[]; health: LoadState<HealthReport> }) {
   const [screen = 'overview', first, second] = path;
   const [error, reset] = useErrorBoundary(reportError);
   if (error) {
@@ -89,8 +93,9 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
     );
   }
   const view = findSystemView(path);
-  if (view && !seesEstate()) return <NotCovered what="the state of the installation" />;
-  if (screen === 'minions' && second && !seesEstate()) return <NotCovered what="everything a minion gets" />;
+  if (view && !canReadEstate()) return <AccessDenied what="the state of the installation" />;
+  if (screen === 'minions' && second && !canReadEstate())
+    return <AccessDenied what="everything a minion gets" />;
   if (screen === 'overview') return <Overview health={health} />;
   if (screen === 'minions')
     return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;
@@ -111,9 +116,10 @@ function useScreenShortcuts(): void {
   const lastKey = useRef('');
   useShortcuts((event) => {
     const { key, target } = event;
-    const targetScreen = lastKey.current === 'g' ? screensWithKeys().find((id) => id[0] === key) : undefined;
+    const targetScreen =
+      lastKey.current === 'g' ? listShortcutScreens().find((id) => id[0] === key) : undefined;
     lastKey.current = key;
-    if (targetScreen !== undefined) go(linkTo([targetScreen]));
+    if (targetScreen !== undefined) navigate(linkTo([targetScreen]));
     if (key === '/') {
       event.preventDefault();
       focusOn('main [type=search]');

@@ -1,22 +1,22 @@
-import { orderedText, type Value } from '@colonnade/value/json';
-import { outlineOf } from '@colonnade/value/outline';
-import { call, seesEstate } from '../api/client.ts';
-import { PAGE_ROWS, readPages } from '../api/load.ts';
+import { stringifyOrdered, type Value } from '@colonnade/value/json';
+import { valueToOutline } from '@colonnade/value/outline';
+import { callApi, canReadEstate } from '../api/client.ts';
+import { PAGE_SIZE, readPages } from '../api/load.ts';
 import { linkTo } from '../lib/address.ts';
-import { leavesOfOutline } from '../lib/fields.ts';
-import { definitionOf } from '../lib/policies.ts';
-import { describeScope, hostOf } from '../lib/scopes.ts';
-import { showBriefly } from '../lib/values.ts';
+import { flattenOutline } from '../lib/fields.ts';
+import { toPolicyDefinition } from '../lib/policies.ts';
+import { describeScope, getShortHostname } from '../lib/scopes.ts';
+import { formatShortValue } from '../lib/values.ts';
 import type { IconName } from '../parts/icon.tsx';
-import { isView, linkToView, VIEWS } from '../screens/system/views.ts';
-import { offeredScreens } from './screens.ts';
+import { isView, linkToView, SYSTEM_VIEWS } from '../screens/system/views.ts';
+import { listAvailableScreens } from './screens.ts';
 
 const MAX_HITS_PER_KIND = 6;
 const BEFORE_MATCH_CHARS = 20;
 const NOTE_CHARS = 200;
 const DEBOUNCE_MS = 100;
 
-export type Hit = { icon: IconName; kind: string; name: string; note: string; link: string };
+export type SearchHit = { icon: IconName; kind: string; name: string; note: string; link: string };
 
 /**
  * Finds screens, minions, collections and pillars by name, with exact matches first. A query that starts with `=`
@@ -24,7 +24,7 @@ export type Hit = { icon: IconName; kind: string; name: string; note: string; li
  * log masks.
  * @throws ApiError
  */
-export async function findEverything(text: string, signal: AbortSignal): Promise<Hit[]> {
+export async function searchEverything(text: string, signal: AbortSignal): Promise<SearchHit[]> {
   const searchTerm = text.toLowerCase();
   const screens = findScreens(searchTerm);
   if (text === '' || text === '=') return screens;
@@ -35,25 +35,27 @@ export async function findEverything(text: string, signal: AbortSignal): Promise
     findCollections(searchTerm, signal),
     findPillars({ name_prefix: text }, signal),
   ]);
-  const rank = ({ name }: Hit) =>
-    [hostOf(name), name].findLastIndex((candidate) => candidate.toLowerCase() === searchTerm);
-  const sortByRank = (hits: Hit[]) => hits.sort((a, b) => rank(b) - rank(a));
+  const rank = ({ name }: SearchHit) =>
+    [getShortHostname(name), name].findLastIndex((candidate) => candidate.toLowerCase() === searchTerm);
+  const sortByRank = (hits: SearchHit[]) => hits.sort((a, b) => rank(b) - rank(a));
   return sortByRank([...hitGroups, screens].flatMap((hits) => sortByRank(hits).slice(0, MAX_HITS_PER_KIND)));
 }
 
 /** The views of the System screen appear only once the user has typed something. */
-function findScreens(searchTerm: string): Hit[] {
-  const screens = offeredScreens()
+function findScreens(searchTerm: string): SearchHit[] {
+  const screens = listAvailableScreens()
     .filter(({ id }) => id.startsWith(searchTerm))
-    .map(({ id, title }): Hit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }));
-  const views = Object.keys(VIEWS)
-    .filter(isView)
-    .filter((id) => searchTerm !== '' && seesEstate() && id.startsWith(searchTerm))
     .map(
-      (id): Hit => ({
+      ({ id, title }): SearchHit => ({ icon: id, kind: 'screen', name: title, note: '', link: linkTo([id]) }),
+    );
+  const views = Object.keys(SYSTEM_VIEWS)
+    .filter(isView)
+    .filter((id) => searchTerm !== '' && canReadEstate() && id.startsWith(searchTerm))
+    .map(
+      (id): SearchHit => ({
         icon: 'system',
         kind: 'screen',
-        name: VIEWS[id].title,
+        name: SYSTEM_VIEWS[id].title,
         note: '',
         link: linkToView(id),
       }),
@@ -61,8 +63,8 @@ function findScreens(searchTerm: string): Hit[] {
   return [...screens, ...views];
 }
 
-async function findMinions(search: string, signal: AbortSignal): Promise<Hit[]> {
-  const { items } = await call('GET /minions', { query: { search }, signal });
+async function findMinions(search: string, signal: AbortSignal): Promise<SearchHit[]> {
+  const { items } = await callApi('GET /minions', { query: { search }, signal });
   return items.map(({ master, id }) => ({
     icon: 'minions',
     kind: 'minion',
@@ -72,9 +74,9 @@ async function findMinions(search: string, signal: AbortSignal): Promise<Hit[]> 
   }));
 }
 
-async function findCollections(searchTerm: string, signal: AbortSignal): Promise<Hit[]> {
+async function findCollections(searchTerm: string, signal: AbortSignal): Promise<SearchHit[]> {
   const collections = await readPages((cursor) =>
-    call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
+    callApi('GET /collections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );
   return collections
     .filter(({ id, name }) => `${id} ${name}`.toLowerCase().includes(searchTerm))
@@ -90,22 +92,22 @@ async function findCollections(searchTerm: string, signal: AbortSignal): Promise
 async function findPillars(
   filter: { value: string } | { name_prefix: string },
   signal: AbortSignal,
-): Promise<Hit[]> {
+): Promise<SearchHit[]> {
   const pillars = await readPages(
-    (cursor) => call('POST /pillars/search', { body: { ...filter, cursor, limit: 30n }, signal }),
+    (cursor) => callApi('POST /pillars/search', { body: { ...filter, cursor, limit: 30n }, signal }),
     1,
   );
   return pillars
     .sort((a, b) => a.name.localeCompare(b.name))
     .map((pillar) => {
-      const definition = definitionOf(pillar.name, pillar);
+      const definition = toPolicyDefinition(pillar.name, pillar);
       return {
         icon: definition ? 'run' : pillar.is_secret ? 'lock' : 'key',
         kind: `${definition?.kind ?? 'pillar'} in ${describeScope(pillar.pillarenv).short}`,
         name: pillar.name,
         note:
           ('value' in filter ? formatMatch(pillar.value, filter.value) : definition?.summary) ??
-          showBriefly(pillar),
+          formatShortValue(pillar),
         link: linkTo(['pillars', pillar.pid]),
       };
     });
@@ -116,10 +118,10 @@ async function findPillars(
  * match is already visible at the start of the value.
  */
 function formatMatch(value: Value, searchTerm: string): string | undefined {
-  const fields = leavesOfOutline(outlineOf(value), []).map(
-    ({ field }) => `${field.path}: ${orderedText(field.value)}`,
+  const fields = flattenOutline(valueToOutline(value), []).map(
+    ({ field }) => `${field.path}: ${stringifyOrdered(field.value)}`,
   );
-  const fullText = orderedText(value);
+  const fullText = stringifyOrdered(value);
   const text = (typeof value === 'object' && fields.find((field) => field.includes(searchTerm))) || fullText;
   const start = Math.max(0, text.indexOf(searchTerm) - BEFORE_MATCH_CHARS);
   if (text === fullText && start === 0) return undefined;

@@ -1,10 +1,10 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useLoad } from '../api/load.ts';
-import { go } from '../lib/address.ts';
+import { navigate } from '../lib/address.ts';
 import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
-import { findEverything, type Hit } from './find.ts';
+import { type SearchHit, searchEverything } from './find.ts';
 
 /** The search button and the Ctrl-K dialog. */
 export function Search() {
@@ -37,7 +37,7 @@ function Palette({ onClose }: { onClose: () => void }) {
     data: hits = [],
     error,
     isStale,
-  } = useLoad((signal) => findEverything(text.trim(), signal), [text]);
+  } = useLoad((signal) => searchEverything(text.trim(), signal), [text]);
   const hit = hits[index];
   useLayoutEffect(() => dialog.current?.showModal(), []);
   useLayoutEffect(
@@ -47,7 +47,7 @@ function Palette({ onClose }: { onClose: () => void }) {
   // The user may press Enter before the results arrive.
   useLayoutEffect(() => {
     if (!isChosen || isStale || hit === undefined) return;
-    go(hit.link);
+    navigate(hit.link);
     onClose();
   });
   const onKeyDown = (event: KeyboardEvent) => {
@@ -88,7 +88,7 @@ function Palette({ onClose }: { onClose: () => void }) {
   );
 }
 
-function Hits({ hits, selected, onOpen }: { hits: Hit[]; selected: number; onOpen: () => void }) {
+function Hits({ hits, selected, onOpen }: { hits: SearchHit[]; selected: number; onOpen: () => void }) {
   return (
     <div id="results" role="listbox" aria-label="Results">
       {hits.map(({ icon, kind, name, note, link }, index) => (
@@ -101,7 +101,7 @@ function Hits({ hits, selected, onOpen }: { hits: Hit[]; selected: number; onOpe
           onClick={onOpen}
         >
           <Icon name={icon} />
-          <b>{showName(name)}</b>
+          <b>{formatName(name)}</b>
           <span>{note}</span>
           <small>{kind}</small>
         </a>

@@ -1,16 +1,16 @@
 import { useEffect, useState } from 'preact/hooks';
-import { call, hasStatus, send, signInNote, user } from '../api/client.ts';
-import { goToIssuer, returnFromIssuer } from '../api/issuer.ts';
-import { resume, signIn } from '../api/session.ts';
-import { address, setQuery } from '../lib/address.ts';
+import { callApi, hasStatus, sendRequest, signInNote, user } from '../api/client.ts';
+import { completeIssuerSignIn, redirectToIssuer } from '../api/issuer.ts';
+import { resumeSession, signIn } from '../api/session.ts';
+import { route, setQuery } from '../lib/address.ts';
 import { useFocus } from '../lib/keyboard.ts';
-import { announce } from '../parts/toast.tsx';
+import { showToast } from '../parts/toast.tsx';
 
 /** Signs in with the issuer's response, the cookie, or the link that `npm start` prints. */
 export async function signInAtStart(): Promise<void> {
   try {
-    const token = await returnFromIssuer();
-    await (token === undefined ? resume() : signInWith(token));
+    const token = await completeIssuerSignIn();
+    await (token === undefined ? resumeSession() : signInWith(token));
   } catch (error) {
     showFailure(error as Error);
   }
@@ -19,7 +19,7 @@ export async function signInAtStart(): Promise<void> {
 
 async function signInWith(token: string): Promise<void> {
   const warning = await signIn(token);
-  if (warning !== undefined) announce(warning);
+  if (warning !== undefined) showToast(warning);
 }
 
 function showFailure({ message }: Error): void {
@@ -30,7 +30,7 @@ function showFailure({ message }: Error): void {
 function useHasIssuer(): boolean {
   const [hasIssuer, setHasIssuer] = useState(false);
   useEffect(() => {
-    call('GET /sign-in').then(
+    callApi('GET /sign-in').then(
       ({ methods }) => setHasIssuer(methods.includes('browser')),
       (error: Error) => hasStatus(error, 401) || showFailure(error),
     );
@@ -40,12 +40,12 @@ function useHasIssuer(): boolean {
 
 /** Removes the single-use code of the `npm start` link from the URL, and exchanges it for a token. */
 export async function signInByLink(): Promise<void> {
-  const { code } = address.value.query;
+  const { code } = route.value.query;
   if (code === undefined) return;
   setQuery({ code: undefined });
   if (user.value !== undefined) return;
   try {
-    const response = await send('/console/sign-in', {
+    const response = await sendRequest('/console/sign-in', {
       method: 'POST',
       headers: { authorization: `Bearer ${code}` },
     });
@@ -80,7 +80,7 @@ export function SignIn() {
         <h1>Colonnade</h1>
         <p class="faint">See why a minion has a value, find out who changed it, and put it back.</p>
         {hasIssuer && (
-          <button type="button" class="main" onClick={() => goToIssuer().catch(showFailure)}>
+          <button type="button" class="main" onClick={() => redirectToIssuer().catch(showFailure)}>
             Sign in
           </button>
         )}

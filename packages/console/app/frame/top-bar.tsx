@@ -1,14 +1,14 @@
 import { user } from '../api/client.ts';
 import { disconnectedSince } from '../api/live.ts';
 import { signOut } from '../api/session.ts';
-import { WaitingDrafts } from '../editor/waiting.tsx';
+import { DraftsMenu } from '../editor/waiting.tsx';
 import { linkTo } from '../lib/address.ts';
-import { formatClock } from '../lib/format.ts';
+import { formatTimeOfDay } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { describeRoles } from '../parts/states.tsx';
-import { offeredScreens, screensWithKeys } from './screens.ts';
+import { listAvailableScreens, listShortcutScreens } from './screens.ts';
 import { Search } from './search.tsx';
 
 const SHORTCUTS = {
@@ -31,7 +31,7 @@ export function TopBar({ screen, counts }: { screen: string; counts: Record<stri
         Colonnade
       </a>
       <nav id="nav" aria-label="Screens">
-        {offeredScreens().map(({ id, title }) => (
+        {listAvailableScreens().map(({ id, title }) => (
           <a key={id} href={linkTo([id])} aria-current={id === screen ? 'page' : undefined}>
             <Icon name={id} />
             {title} {Boolean(counts[id]) && <em class={id}>{counts[id]}</em>}
@@ -40,9 +40,9 @@ export function TopBar({ screen, counts }: { screen: string; counts: Record<stri
       </nav>
       <p class={since === undefined ? 'live' : 'live cut'} role="status">
         <i />
-        {since === undefined ? 'Live' : `Not live since ${formatClock(since)}`}
+        {since === undefined ? 'Live' : `Not live since ${formatTimeOfDay(since)}`}
       </p>
-      <WaitingDrafts />
+      <DraftsMenu />
       <Search />
       <Account />
     </header>
@@ -63,7 +63,7 @@ function Account() {
           <span class="faint">{describeRoles()}.</span>
         </p>
         <ul>
-          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': screensWithKeys().map((id) => id[0]) }).map(
+          {Object.entries({ ...SHORTCUTS, 'Screens: g, then': listShortcutScreens().map((id) => id[0]) }).map(
             ([label, keys]) => (
               <li key={label}>
                 <span>{label}</span>

@@ -1,9 +1,9 @@
-import { plural } from '@colonnade/contracts/words';
-import { escapeInvisible, showName } from '@colonnade/value/json';
+import { pluralize } from '@colonnade/contracts/words';
+import { escapeInvisible, formatName } from '@colonnade/value/json';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import { type Question, questions, type Reply, type Subject } from '../api/write.ts';
+import { type WriteDecision, type WritePrompt, type WriteTarget, writePrompts } from '../api/write.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { Confirm } from '../parts/confirm.tsx';
+import { ConfirmForm } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
 import { useReason } from '../parts/reason.tsx';
 
@@ -12,27 +12,27 @@ import { useReason } from '../parts/reason.tsx';
  * draft.
  */
 export function WriteDialog() {
-  const [prompt] = questions.value;
+  const [prompt] = writePrompts.value;
   // Cancel pending writes, so that the next user of this tab does not inherit them.
   useEffect(
     () => () => {
-      for (const { settle } of questions.value) settle();
-      questions.value = [];
+      for (const { settle } of writePrompts.value) settle();
+      writePrompts.value = [];
     },
     [],
   );
   return prompt ? <Dialog key={prompt} question={prompt} /> : null;
 }
 
-function Dialog({ question }: { question: Question }) {
+function Dialog({ question }: { question: WritePrompt }) {
   const { subject, repository, held, misfit } = question;
   const dialog = useRef<HTMLDialogElement>(null);
   const { reason, field } = useReason('Reason', question.reason);
   useLayoutEffect(() => dialog.current?.showModal(), []);
-  const finish = (mode?: Reply['way']) => {
+  const finish = (mode?: WriteDecision['way']) => {
     // Closing the dialog restores the focus.
     dialog.current?.close();
-    questions.value = questions.value.filter((other) => other !== question);
+    writePrompts.value = writePrompts.value.filter((other) => other !== question);
     question.settle(mode && reason ? { way: mode, reason } : undefined);
   };
   const { title, action, way } = getPrimaryAction(question);
@@ -49,7 +49,7 @@ function Dialog({ question }: { question: Question }) {
       aria-describedby="asked"
       onCancel={() => finish()}
     >
-      <Confirm
+      <ConfirmForm
         title={title}
         action={action}
         onConfirm={reason ? async () => finish(way) : undefined}
@@ -74,30 +74,30 @@ function Dialog({ question }: { question: Question }) {
           )}
         </div>
         {field}
-      </Confirm>
+      </ConfirmForm>
     </dialog>
   );
 }
 
 /** Returns the dialog's title, the label of its main button, and what that button does. */
-function getPrimaryAction({ repository, held, misfit }: Question): {
+function getPrimaryAction({ repository, held, misfit }: WritePrompt): {
   title: string;
   action: string;
-  way: Reply['way'];
+  way: WriteDecision['way'];
 } {
   if (misfit !== undefined) return { title: 'Refused by a schema', action: 'Emergency', way: 'emergency' };
   if (held === undefined)
     return { title: `Owned by the repository ${repository}`, action: 'Save', way: 'write' };
-  const title = `Held by the ${plural(held.protections.length, 'protection')} ${held.protections.join(', ')}`;
+  const title = `Held by the ${pluralize(held.protections.length, 'protection')} ${held.protections.join(', ')}`;
   return { title, action: 'Propose', way: 'propose' };
 }
 
-function TargetName({ pillarenv, name, what }: Subject) {
+function TargetName({ pillarenv, name, what }: WriteTarget) {
   if (what !== undefined) return <b>{what}</b>;
   return (
     <>
-      <b>{name === undefined ? 'the pillars' : showName(name)}</b> for{' '}
-      <b>{showName(describeScope(pillarenv).name)}</b>
+      <b>{name === undefined ? 'the pillars' : formatName(name)}</b> for{' '}
+      <b>{formatName(describeScope(pillarenv).name)}</b>
     </>
   );
 }

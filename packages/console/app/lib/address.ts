@@ -3,10 +3,10 @@ import { signal } from '@preact/signals';
 type Query = Record<string, string | undefined>;
 
 /** The URL fragment, which holds the screen, key, time and filters. It never contains a pillar's value. */
-export const address = signal(readRoute());
+export const route = signal(readRoute());
 
 addEventListener('hashchange', () => {
-  address.value = readRoute();
+  route.value = readRoute();
 });
 
 /** Builds the URL of a screen, omitting empty query fields. */
@@ -15,7 +15,7 @@ export function linkTo(path: readonly string[], query: Query = {}): string {
   return `#/${path.map(encodeURIComponent).join('/')}${fields.length > 0 ? `?${new URLSearchParams(fields)}` : ''}`;
 }
 
-export function go(link: string): void {
+export function navigate(link: string): void {
   location.hash = link;
 }
 
@@ -23,7 +23,7 @@ export function go(link: string): void {
 export function setQuery(change: Query): void {
   const { path, query } = readRoute();
   history.replaceState(null, '', linkTo(path, { ...query, ...change }));
-  address.value = readRoute();
+  route.value = readRoute();
 }
 
 function readRoute(): { path: string[]; query: Query } {

@@ -1,9 +1,9 @@
 // Describes the differences between two values, path by path.
-import { type Sides, viewChange } from '@colonnade/value/changes';
-import { type Difference, findDifferences } from '@colonnade/value/diff';
+import { buildChangeView, type ChangeSides } from '@colonnade/value/changes';
+import { findDifferences, type ValueDifference } from '@colonnade/value/diff';
 import { escapeInvisible, isMapping, type Value } from '@colonnade/value/json';
-import { isMarker, outlineOf, showPath, writePath } from '@colonnade/value/outline';
-import { type Holder, holderOf, isWholeSecret, showBriefly, showField } from './values.ts';
+import { describeFieldPath, formatFieldPath, isMarker, valueToOutline } from '@colonnade/value/outline';
+import { formatField, formatShortValue, isWholeSecret, toValueHolder, type ValueHolder } from './values.ts';
 
 /** The number of changes that fit on one line. */
 const MAX_CHANGES_PER_LINE = 3;
@@ -19,22 +19,30 @@ type FormattedChange = { path: string; before: string; after: string; list?: str
 /**
  * Returns up to `limit` nested changes between two values, or undefined if the values can only be compared as a whole.
  */
-export function changesOf(before: Holder, after: Holder, limit: number): Difference[] | undefined {
-  const [oldOutline, newOutline] = [readableOf(before), readableOf(after)];
+export function findNestedChanges(
+  before: ValueHolder,
+  after: ValueHolder,
+  limit: number,
+): ValueDifference[] | undefined {
+  const [oldOutline, newOutline] = [toComparableOutline(before), toComparableOutline(after)];
   if (oldOutline === undefined || newOutline === undefined) return undefined;
-  const changes: Difference[] = [];
+  const changes: ValueDifference[] = [];
   for (const change of findDifferences(oldOutline, newOutline, isMarker))
     if (changes.push(change) === limit) break;
   return changes.some((change) => change.steps.length === 0 && !isReordering(change)) ? undefined : changes;
 }
 
 /** Whether only the order of the fields differs. Any other change to a mapping is reported at a longer path. */
-function isReordering({ before, after }: Difference): boolean {
+function isReordering({ before, after }: ValueDifference): boolean {
   return [before, after].every((side) => isMapping(side) && !isMarker(side));
 }
 
 /** Describes another value relative to the one shown: `was 30`, or `site9:port was 30` if one field differs. */
-export function contrast(displayed: Holder, verb: 'was' | 'is now', other: Holder): string {
+export function describeOtherValue(
+  displayed: ValueHolder,
+  verb: 'was' | 'is now',
+  other: ValueHolder,
+): string {
   if (other.purged) return `${verb} a purged value`;
   if (other.op === 'delete') return `${verb} deleted`;
   // A move or a restore encrypts the same value again, so two versions of a secret may well be equal.
@@ -47,7 +55,7 @@ export function contrast(displayed: Holder, verb: 'was' | 'is now', other: Holde
   });
   return (
     summary ??
-    `${verb} ${formatFromFirstDifference(readableOf(other), readableOf(displayed)) ?? showBriefly(other)}`
+    `${verb} ${formatFromFirstDifference(toComparableOutline(other), toComparableOutline(displayed)) ?? formatShortValue(other)}`
   );
 }
 
@@ -57,39 +65,39 @@ function formatFromFirstDifference(text: Value | undefined, other: Value | undef
   let prefixLength = 0;
   while (text[prefixLength] === other[prefixLength]) prefixLength += 1;
   if (prefixLength <= VISIBLE_CHARS) return undefined;
-  return showBriefly({ value: `…${text.slice(prefixLength - CONTEXT_CHARS)}` });
+  return formatShortValue({ value: `…${text.slice(prefixLength - CONTEXT_CHARS)}` });
 }
 
 /** Formats a change as `16 → 32`, or as `workers: 16 → 32` if one field differs. */
-export function showChange(before: Holder, after: Holder): string {
+export function formatChange(before: ValueHolder, after: ValueHolder): string {
   if (isWholeSecret(before) && isWholeSecret(after)) return 'a different secret';
   const summary = summarizeChanges(
     before,
     after,
     (change) => `${change.path}: ${change.before} → ${change.after}`,
   );
-  return summary ?? `${showBriefly(before)} → ${showBriefly(after)}`;
+  return summary ?? `${formatShortValue(before)} → ${formatShortValue(after)}`;
 }
 
 /**
  * Summarizes a version on one line, showing the fields that differ from an adjacent version. `versions` must be newest
  * first.
  */
-export function showVersion(versions: readonly Holder[], index: number): string {
+export function summarizeVersion(versions: readonly ValueHolder[], index: number): string {
   const version = versions[index] ?? {};
   const neighbor = versions[index + 1] ?? versions[index - 1] ?? {};
   const summary = summarizeChanges(neighbor, version, (change) => `${change.path}: ${change.after}`);
-  return summary ?? showBriefly(version);
+  return summary ?? formatShortValue(version);
 }
 
 function summarizeChanges(
-  before: Holder,
-  after: Holder,
+  before: ValueHolder,
+  after: ValueHolder,
   format: (change: FormattedChange) => string,
 ): string | undefined {
   const wholeValueNote = describeOpaqueChange({ before: before.outline, after: after.outline });
   if (wholeValueNote !== undefined) return wholeValueNote;
-  const descriptions = (changesOf(before, after, MAX_CHANGES_PER_LINE + 1) ?? []).map((change) =>
+  const descriptions = (findNestedChanges(before, after, MAX_CHANGES_PER_LINE + 1) ?? []).map((change) =>
     describeDifference(change, format),
   );
   const phrases = descriptions.length > 0 ? descriptions : findResolvedChanges(before, after).map(format);
@@ -100,20 +108,20 @@ function summarizeChanges(
   ].join(', ');
 }
 
-function describeDifference(change: Difference, format: (change: FormattedChange) => string): string {
+function describeDifference(change: ValueDifference, format: (change: FormattedChange) => string): string {
   const { steps, before, after } = change;
   const isItem = typeof steps.at(-1) === 'number';
-  const path = isItem && steps.length === 1 ? `item ${steps[0]}` : showPath(steps);
+  const path = isItem && steps.length === 1 ? `item ${steps[0]}` : describeFieldPath(steps);
   const note = isReordering(change) ? 'keys reordered' : describeOpaqueChange(change);
   if (note !== undefined) return steps.length === 0 ? note : `${path}: ${note}`;
-  const list = isItem ? escapeInvisible(writePath(steps.slice(0, -1))) : undefined;
+  const list = isItem ? escapeInvisible(formatFieldPath(steps.slice(0, -1))) : undefined;
   return format({ path, before: formatSide(before, after), after: formatSide(after, before), list });
 }
 
 /** Describes a replaced secret or a rotation, where the old and new values would tell a reader nothing. */
-function describeOpaqueChange(sides: Sides): string | undefined {
+function describeOpaqueChange(sides: ChangeSides): string | undefined {
   if (!isMarker(sides.before) || !isMarker(sides.after)) return undefined;
-  const { lines, note } = viewChange(sides);
+  const { lines, note } = buildChangeView(sides);
   return lines.length === 0 ? note : undefined;
 }
 
@@ -121,10 +129,10 @@ function describeOpaqueChange(sides: Sides): string | undefined {
  * Returns the fields whose resolved values differ. A reference changes when its target does, even though its own text
  * stays the same.
  */
-function findResolvedChanges(before: Holder, after: Holder): FormattedChange[] {
+function findResolvedChanges(before: ValueHolder, after: ValueHolder): FormattedChange[] {
   if (before.fields === undefined || after.fields === undefined) return [];
-  const oldFields = new Map(before.fields.map((field) => [field.path, showField(field)]));
-  const newFields = new Map(after.fields.map((field) => [field.path, showField(field)]));
+  const oldFields = new Map(before.fields.map((field) => [field.path, formatField(field)]));
+  const newFields = new Map(after.fields.map((field) => [field.path, formatField(field)]));
   if (oldFields.has('') || newFields.has('')) return [];
   return [...new Set([...oldFields.keys(), ...newFields.keys()])]
     .filter((path) => oldFields.get(path) !== newFields.get(path))
@@ -138,13 +146,13 @@ function findResolvedChanges(before: Holder, after: Holder): FormattedChange[] {
 function formatSide(side: Value | undefined, other: Value | undefined): string {
   return side === undefined
     ? NOT_SET
-    : (formatFromFirstDifference(side, other) ?? showBriefly(holderOf(side)));
+    : (formatFromFirstDifference(side, other) ?? formatShortValue(toValueHolder(side)));
 }
 
 /** Returns the value as an outline, or undefined if it cannot be compared. */
-export function readableOf(holder: Holder): Value | undefined {
+export function toComparableOutline(holder: ValueHolder): Value | undefined {
   const { outline, value, purged, op } = holder;
   if (purged || op === 'delete' || isWholeSecret(holder)) return undefined;
   if (outline !== undefined) return outline;
-  return value === undefined || holder.is_secret ? undefined : outlineOf(value);
+  return value === undefined || holder.is_secret ? undefined : valueToOutline(value);
 }

@@ -1,24 +1,24 @@
 // Flattens a value into its leaf fields, and groups those into a tree.
 import type { ExplainedField } from '@colonnade/contracts';
-import { entriesOf, type Value } from '@colonnade/value/json';
+import { orderedEntries, type Value } from '@colonnade/value/json';
 import {
+  decodeOutlineKey,
+  formatFieldPath,
+  formatReference,
+  getMarkerTag,
   isMarker,
   isScalarTag,
+  listMarkerReferences,
+  type PathStep,
   parsePath,
-  readKey,
-  referencesOf,
-  type Step,
-  tagOf,
-  writePath,
-  writeReference,
 } from '@colonnade/value/outline';
 
-export type Leaf = { steps: readonly Step[]; field: ExplainedField };
+export type Leaf = { steps: readonly PathStep[]; field: ExplainedField };
 /** The environments that contribute one part of a merged value. The path consists of plain keys. */
 export type Origin = { path: readonly string[]; from: string[] };
 
 /** Converts the fields that `explain` resolved for a minion into leaves. */
-export function leavesOfFields(fields: readonly ExplainedField[]): Leaf[] {
+export function toLeaves(fields: readonly ExplainedField[]): Leaf[] {
   return fields.map((field) => ({ steps: parsePath(field.path), field }));
 }
 
@@ -26,30 +26,30 @@ export function leavesOfFields(fields: readonly ExplainedField[]): Leaf[] {
  * Returns the leaves of an outline without resolving anything. Each takes its origin from the nearest path at or above
  * it.
  */
-export function leavesOfOutline(outline: Value, origins: readonly Origin[], pid?: string): Leaf[] {
+export function flattenOutline(outline: Value, origins: readonly Origin[], pid?: string): Leaf[] {
   const byPath = new Map(origins.map(({ path, from }) => [JSON.stringify(path), from]));
-  const walk = (value: Value, steps: Step[], parentOrigins: string[]): Leaf[] => {
-    const plainPath = steps.map((step) => String(typeof step === 'string' ? readKey(step) : step));
+  const walk = (value: Value, steps: PathStep[], parentOrigins: string[]): Leaf[] => {
+    const plainPath = steps.map((step) => String(typeof step === 'string' ? decodeOutlineKey(step) : step));
     const from = byPath.get(JSON.stringify(plainPath)) ?? parentOrigins;
     const members = listMembers(value);
     if (members.length > 0) return members.flatMap(([step, member]) => walk(member, [...steps, step], from));
-    return [{ steps, field: { ...toExplainedField(value, writePath(steps), pid), from } }];
+    return [{ steps, field: { ...toExplainedField(value, formatFieldPath(steps), pid), from } }];
   };
   return walk(outline, [], []);
 }
 
 /** Groups leaves by their path step at the given depth, preserving their order. */
-export function branchesOf(leaves: readonly Leaf[], depth: number): [Step, Leaf[]][] {
+export function groupLeaves(leaves: readonly Leaf[], depth: number): [PathStep, Leaf[]][] {
   return [...Map.groupBy(leaves, ({ steps }) => steps[depth] ?? '')];
 }
 
-function listMembers(value: Value): (readonly [Step, Value])[] {
+function listMembers(value: Value): (readonly [PathStep, Value])[] {
   if (typeof value !== 'object' || value === null || isMarker(value)) return [];
-  return Array.isArray(value) ? [...value.entries()] : entriesOf(value);
+  return Array.isArray(value) ? [...value.entries()] : orderedEntries(value);
 }
 
 function toExplainedField(value: Value, path: string, pid: string | undefined): Omit<ExplainedField, 'from'> {
-  const tag = tagOf(value);
+  const tag = getMarkerTag(value);
   if (!isMarker(value) || isScalarTag(tag)) return { path, value, is_secret: false };
   return {
     path,
@@ -58,9 +58,9 @@ function toExplainedField(value: Value, path: string, pid: string | undefined): 
     marker: value,
     pid,
     field: path,
-    refers_to: referencesOf(value).map(({ name, keys }) => ({
+    refers_to: listMarkerReferences(value).map(({ name, keys }) => ({
       name,
-      path: writeReference(name, keys),
+      path: formatReference(name, keys),
       from: [],
     })),
   };

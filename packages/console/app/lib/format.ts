@@ -1,4 +1,4 @@
-import { plural } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/words';
 
 export const HOUR_MS = 3_600_000;
 export const DAY_MS = 24 * HOUR_MS;
@@ -11,17 +11,17 @@ function createTimeFormatter(options: Intl.DateTimeFormatOptions): (time: Time) 
   return (time) => (Number.isNaN(new Date(time).getTime()) ? String(time) : format(new Date(time)));
 }
 
-export const formatClock = createTimeFormatter({ timeStyle: 'short' });
+export const formatTimeOfDay = createTimeFormatter({ timeStyle: 'short' });
 export const formatDay = createTimeFormatter({ day: 'numeric', month: 'short' });
 export const formatDate = createTimeFormatter({ weekday: 'long', day: 'numeric', month: 'long' });
-export const formatExact = createTimeFormatter({ dateStyle: 'medium', timeStyle: 'medium' });
+export const formatDateTime = createTimeFormatter({ dateStyle: 'medium', timeStyle: 'medium' });
 const formatMonth = createTimeFormatter({ month: 'short', year: 'numeric' });
 export const formatNumber = new Intl.NumberFormat('en-GB').format;
 
 /** Formats a time in the shortest unambiguous form: `02:41`, `3 Mar` or `Aug 2025`. */
-export function formatWhen(time: Time): string {
+export function formatShortTime(time: Time): string {
   const distanceMs = Math.abs(Date.now() - new Date(time).getTime());
-  if (distanceMs < 20 * HOUR_MS) return formatClock(time);
+  if (distanceMs < 20 * HOUR_MS) return formatTimeOfDay(time);
   return distanceMs < 300 * DAY_MS ? formatDay(time) : formatMonth(time);
 }
 
@@ -37,7 +37,7 @@ export function formatAgo(time: Time): string {
 
 /** Formats a count, such as `1 minion` or `1,200 minions`. */
 export function formatCount(count: number, noun: string): string {
-  return `${formatNumber(count)} ${plural(count, noun)}`;
+  return `${formatNumber(count)} ${pluralize(count, noun)}`;
 }
 
 /** Formats a time for `<input type="datetime-local">`. */

@@ -1,7 +1,7 @@
-import { type Kind, kindOf, MAIN_FIELD } from '@colonnade/policies/kinds';
+import { type DefinitionKind, getDefinitionKind, REQUIRED_FIELD_BY_KIND } from '@colonnade/policies/kinds';
 import { isMapping, type Value } from '@colonnade/value/json';
 import { formatCount } from './format.ts';
-import { type Holder, showBriefly } from './values.ts';
+import { formatShortValue, type ValueHolder } from './values.ts';
 
 const RUN_MODE_LABELS: Record<string, string> = {
   one: 'runs one directive',
@@ -10,19 +10,22 @@ const RUN_MODE_LABELS: Record<string, string> = {
 };
 
 /** `summary` is undefined until the value is loaded. */
-export type Definition = { kind: Kind; id: string; summary?: string };
+export type PolicyDefinition = { kind: DefinitionKind; id: string; summary?: string };
 
 /** Returns the rule, directive or technique that a pillar defines, or undefined for an ordinary pillar. */
-export function definitionOf(name: string, { value, is_secret }: Holder = {}): Definition | undefined {
-  const kind = kindOf(name);
+export function toPolicyDefinition(
+  name: string,
+  { value, is_secret }: ValueHolder = {},
+): PolicyDefinition | undefined {
+  const kind = getDefinitionKind(name);
   if (kind === undefined || is_secret) return undefined;
   const id = name.slice(kind.length + 1);
   if (id === '') return undefined;
   if (value === undefined) return { kind, id };
-  if (!isMapping(value) || value[MAIN_FIELD[kind]] === undefined) return undefined;
+  if (!isMapping(value) || value[REQUIRED_FIELD_BY_KIND[kind]] === undefined) return undefined;
   const facts = [
     value.enabled === false && 'disabled',
-    describeMainField(kind, value[MAIN_FIELD[kind]]),
+    describeMainField(kind, value[REQUIRED_FIELD_BY_KIND[kind]]),
     value.priority !== undefined && `priority ${formatValue(value.priority)}`,
     isMapping(value.parameters) &&
       kind === 'directive' &&
@@ -33,10 +36,10 @@ export function definitionOf(name: string, { value, is_secret }: Holder = {}): D
 }
 
 function formatValue(value: Value | undefined): string {
-  return showBriefly({ value });
+  return formatShortValue({ value });
 }
 
-function describeMainField(kind: Kind, field: Value | undefined): string {
+function describeMainField(kind: DefinitionKind, field: Value | undefined): string {
   if (Array.isArray(field)) return `applies ${field.map(formatValue).join(', ') || 'no directive'}`;
   return kind === 'technique' ? (RUN_MODE_LABELS[formatValue(field)] ?? '') : `uses ${formatValue(field)}`;
 }

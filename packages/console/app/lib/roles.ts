@@ -1,6 +1,6 @@
 import type { Role, ScopedRole } from '@colonnade/contracts';
-import { showName } from '@colonnade/value/json';
-import { TARGET_WORDS } from './scopes.ts';
+import { formatName } from '@colonnade/value/json';
+import { TARGET_LABELS } from './scopes.ts';
 
 type RoleHolder = {
   roles: readonly Role[];
@@ -9,16 +9,16 @@ type RoleHolder = {
 };
 
 /** Describes roles, for example as `viewer; editor for web, limited to pillars that begin with app_`. */
-export function listRoles({ roles, scoped_roles, inventories_of: master }: RoleHolder): string {
+export function formatRoles({ roles, scoped_roles, inventories_of: master }: RoleHolder): string {
   if (master !== undefined) return `inventories of ${master}`;
   return [...roles, ...scoped_roles.map(describeScopedRole)].join('; ');
 }
 
 function describeScopedRole({ role, tgt_types, collections, name_prefixes }: ScopedRole): string {
   const limits = [
-    tgt_types?.map((type) => TARGET_WORDS[type]).join(', '),
-    collections?.map(showName).join(', '),
-    name_prefixes && `pillars that begin with ${name_prefixes.map(showName).join(' or ')}`,
+    tgt_types?.map((type) => TARGET_LABELS[type]).join(', '),
+    collections?.map(formatName).join(', '),
+    name_prefixes && `pillars that begin with ${name_prefixes.map(formatName).join(' or ')}`,
   ];
   return `${role} for ${limits.filter(Boolean).join(', limited to ')}`;
 }

@@ -3,7 +3,7 @@ import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { linkTo } from './address.ts';
 
 /** The display name of each target type. The API's `root` is the scope `base`. */
-export const TARGET_WORDS: Record<TgtType, string> = {
+export const TARGET_LABELS: Record<TgtType, string> = {
   root: 'base',
   collection: 'collections',
   minion: 'minions',
@@ -23,7 +23,7 @@ export function describeScope(pillarenv: string): { name: string; short: string;
   if (env.kind === 'minion')
     return {
       name: env.minionId,
-      short: hostOf(env.minionId),
+      short: getShortHostname(env.minionId),
       link: linkTo(['minions', env.master, env.minionId]),
     };
   if (env.kind === 'task')
@@ -36,12 +36,12 @@ export function describeScope(pillarenv: string): { name: string; short: string;
 }
 
 /** Shortens `shop-1.example` to `shop-1`. IP addresses are not shortened. */
-export function hostOf(minionId: string): string {
+export function getShortHostname(minionId: string): string {
   return /^[^.]*[^\d.][^.]*/u.exec(minionId)?.[0] ?? minionId;
 }
 
 /** Converts a scope to the target fields of an API request. */
-export function targetOf(pillarenv: string) {
+export function toApiTarget(pillarenv: string) {
   const env = parseEnv(pillarenv);
   if (env.kind === 'collection') return { tgt_type: 'collection', collection_id: env.collectionId } as const;
   if (env.kind === 'minion')

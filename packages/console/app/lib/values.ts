@@ -1,14 +1,20 @@
 import type { ExplainedField } from '@colonnade/contracts';
 import {
-  entriesOf,
   escapeInvisible,
-  orderedText,
+  orderedEntries,
+  stringifyOrdered,
   type Value,
   type ValueObject,
   valuesIdentical,
 } from '@colonnade/value/json';
 
-import { contentOf, readKey, recipeOf, stateOf, tagOf } from '@colonnade/value/outline';
+import {
+  decodeOutlineKey,
+  getGeneratedState,
+  getMarkerContent,
+  getMarkerTag,
+  getRecipe,
+} from '@colonnade/value/outline';
 
 export const MASK = '••••••••';
 const MAX_LINE_CHARS = 200;
@@ -16,7 +22,7 @@ const MAX_LINE_CHARS = 200;
 const NEEDS_QUOTES = /^(?:[-+]?[\d.]*\d(?:e[-+]?\d+)?|true|false|null|)$|^[\s"[{•]|\s$|\s\s|\p{C}/iu;
 
 /** Anything that holds a value: a pillar, a version or a layer. */
-export type Holder = {
+export type ValueHolder = {
   value?: Value;
   is_secret?: boolean;
   purged?: boolean;
@@ -28,55 +34,58 @@ export type Holder = {
 };
 
 /** Whether the entire value is secret, so that no part of it can be shown. */
-export function isWholeSecret({ is_secret, outline, fields }: Holder): boolean {
+export function isWholeSecret({ is_secret, outline, fields }: ValueHolder): boolean {
   return is_secret === true && outline === undefined && fields === undefined;
 }
 
 /** Whether a marker is a stop of an export, which fails on purpose. */
 export function isStop(marker: Value | undefined): boolean {
-  return tagOf(marker) === '!ref' && String(contentOf(marker as ValueObject)).startsWith('colonnade_stop:');
+  return (
+    getMarkerTag(marker) === '!ref' &&
+    String(getMarkerContent(marker as ValueObject)).startsWith('colonnade_stop:')
+  );
 }
 
 /** Formats the value that a minion gets for one field, on one line. */
-export function showField({ value, is_secret, marker, fault }: ExplainedField): string {
-  if (tagOf(marker) === '!remove') return '(removed)';
+export function formatField({ value, is_secret, marker, fault }: ExplainedField): string {
+  if (getMarkerTag(marker) === '!remove') return '(removed)';
   if (fault !== undefined) return isStop(marker) ? '(stopped)' : '(broken)';
-  if (typeof value !== 'object' || value === null) return showBriefly({ value, is_secret });
+  if (typeof value !== 'object' || value === null) return formatShortValue({ value, is_secret });
   return escapeInvisible(formatOutline(value)).replaceAll('"*******"', MASK).slice(0, MAX_LINE_CHARS);
 }
 
 /** Formats a value on one short line, with secrets masked. */
-export function showBriefly(holder: Holder): string {
+export function formatShortValue(holder: ValueHolder): string {
   const { fields } = holder;
   const text = fields
     ? fields
         .slice(0, MAX_LINE_CHARS)
-        .map((field) => `${field.path && `${escapeInvisible(field.path)}: `}${showField(field)}`)
+        .map((field) => `${field.path && `${escapeInvisible(field.path)}: `}${formatField(field)}`)
         .join(', ')
-    : formatHolder(holder, '', (value) => escapeInvisible(writeJson(value)));
+    : formatHolder(holder, '', (value) => escapeInvisible(formatJson(value)));
   return text.length > MAX_LINE_CHARS ? `${text.slice(0, MAX_LINE_CHARS)}…` : text;
 }
 
 /** Formats a value in full, with secrets masked. */
-export function showFully(holder: Holder): string {
+export function formatFullValue(holder: ValueHolder): string {
   return formatHolder(holder, '\n', (value) =>
-    escapeInLines(typeof value === 'string' && /\n./su.test(value) ? value : writeJson(value, '\n')),
+    escapeMultiline(typeof value === 'string' && /\n./su.test(value) ? value : formatJson(value, '\n')),
   );
 }
 
 /** Escapes invisible characters, except line endings and tabs. */
-export function escapeInLines(text: string): string {
+export function escapeMultiline(text: string): string {
   return text.replaceAll(/[^\t\r\n]+|\r(?!\n)/gu, escapeInvisible);
 }
 
 function formatHolder(
-  { value, is_secret, purged, op, outline }: Holder,
+  { value, is_secret, purged, op, outline }: ValueHolder,
   lineStart: string,
   serialize: (value: Value) => string,
 ): string {
   if (op === 'delete') return '(deleted)';
   if (purged) return '(purged)';
-  if (outline !== undefined) return escapeInLines(formatOutline(outline, lineStart));
+  if (outline !== undefined) return escapeMultiline(formatOutline(outline, lineStart));
   if (is_secret) return MASK;
   if (value === undefined) return '…';
   const isVersionNumber = typeof value === 'string' && /^\d+(?:\.\d+){2,}$/u.test(value);
@@ -86,24 +95,24 @@ function formatHolder(
 }
 
 /** Writes JSON with exact numbers and the original key order. Pass `\n` as `lineStart` to indent it. */
-export function writeJson(value: Value, lineStart = ''): string {
+export function formatJson(value: Value, lineStart = ''): string {
   return formatTree(value, lineStart, false);
 }
 
-/** Like `writeJson`, but writes each marker as its tag. */
+/** Like `formatJson`, but writes each marker as its tag. */
 function formatOutline(outline: Value, lineStart = ''): string {
   return formatTree(outline, lineStart, true);
 }
 
 function formatTree(value: Value, lineStart: string, isOutline: boolean): string {
-  if (typeof value !== 'object' || value === null) return orderedText(value);
-  if (isOutline && tagOf(value) !== undefined) return formatMarker(value as ValueObject);
+  if (typeof value !== 'object' || value === null) return stringifyOrdered(value);
+  if (isOutline && getMarkerTag(value) !== undefined) return formatMarker(value as ValueObject);
   const innerLineStart = lineStart && `${lineStart}  `;
   const members = Array.isArray(value)
     ? value.map((item) => formatTree(item, innerLineStart, isOutline))
-    : entriesOf(value).map(([key, item]) => {
-        const parsedKey = isOutline ? (readKey(key) ?? key) : key;
-        return `${typeof parsedKey === 'string' ? orderedText(parsedKey) : parsedKey}: ${formatTree(item, innerLineStart, isOutline)}`;
+    : orderedEntries(value).map(([key, item]) => {
+        const parsedKey = isOutline ? (decodeOutlineKey(key) ?? key) : key;
+        return `${typeof parsedKey === 'string' ? stringifyOrdered(parsedKey) : parsedKey}: ${formatTree(item, innerLineStart, isOutline)}`;
       });
   const body =
     members.length === 0 ? '' : `${innerLineStart}${members.join(`,${innerLineStart || ' '}`)}${lineStart}`;
@@ -112,26 +121,26 @@ function formatTree(value: Value, lineStart: string, isOutline: boolean): string
 
 /** The content of a new secret is always masked. */
 function formatMarker(marker: ValueObject): string {
-  const [tag, content] = [tagOf(marker), contentOf(marker)];
+  const [tag, content] = [getMarkerTag(marker), getMarkerContent(marker)];
   if (tag === '!secret') return content === null ? tag : `${tag} ${MASK}`;
   if (tag === '!remove') return tag;
   if (tag === '!int') return String(content);
-  if (tag !== '!generate') return `${tag} ${tag?.endsWith('text') ? orderedText(content) : content}`;
-  const madeAt = stateOf(marker)?.made_at;
-  return `${tag} ${writeJson(recipeOf(marker))}${madeAt === undefined ? '' : ` made ${madeAt}`}`;
+  if (tag !== '!generate') return `${tag} ${tag?.endsWith('text') ? stringifyOrdered(content) : content}`;
+  const madeAt = getGeneratedState(marker)?.made_at;
+  return `${tag} ${formatJson(getRecipe(marker))}${madeAt === undefined ? '' : ` made ${madeAt}`}`;
 }
 
 /** Whether both values are defined and identical, including their key order. */
-export function isSame(a: Value | undefined, b: Value | undefined): boolean {
+export function isSameValue(a: Value | undefined, b: Value | undefined): boolean {
   return a !== undefined && b !== undefined && valuesIdentical(a, b);
 }
 
 /** Wraps part of an outline for the functions above. Scalars are shown without quotes where possible. */
-export function holderOf(part: Value): Holder {
+export function toValueHolder(part: Value): ValueHolder {
   return typeof part === 'object' && part !== null ? { outline: part } : { value: part };
 }
 
 /** Returns the text to copy to the clipboard: strings verbatim, and everything else as JSON. */
-export function toCopied(value: Value): string {
-  return typeof value === 'string' ? value : writeJson(value, '\n');
+export function toClipboardText(value: Value): string {
+  return typeof value === 'string' ? value : formatJson(value, '\n');
 }

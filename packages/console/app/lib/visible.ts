@@ -1,5 +1,5 @@
 import { options } from 'preact';
-import { escapeInLines } from './values.ts';
+import { escapeMultiline } from './values.ts';
 
 /**
  * Escapes invisible characters in all text on the page, as `explain` does. The names of users, minions and collections
@@ -10,7 +10,7 @@ export function escapeAllText(): void {
   options.vnode = (vnode) => {
     // Preact keeps the content of a text node as its props.
     const node = vnode as { props: unknown };
-    if (typeof node.props === 'string') node.props = escapeInLines(node.props);
+    if (typeof node.props === 'string') node.props = escapeMultiline(node.props);
     previousHook?.(vnode);
   };
 }

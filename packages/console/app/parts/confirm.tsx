@@ -2,13 +2,13 @@ import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { isTransient, useAction } from '../api/load.ts';
 import { useImpact } from '../api/pillars.ts';
-import { ifProposed } from '../api/write.ts';
+import { catchProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
 import { onEscape } from '../lib/keyboard.ts';
 import { Button } from './controls.tsx';
 import { useReason } from './reason.tsx';
 import { ActionError } from './states.tsx';
-import { announceProposed } from './toast.tsx';
+import { showProposedToast } from './toast.tsx';
 
 type ConfirmFormProps = {
   title: string;
@@ -29,7 +29,7 @@ type ConfirmFormProps = {
 };
 
 /** A confirmation form that previews a change and has a button to make it. */
-export function Confirm({
+export function ConfirmForm({
   title,
   action,
   onConfirm,
@@ -50,8 +50,8 @@ export function Confirm({
     if (form.current?.contains(document.activeElement)) return;
     form.current?.querySelector<HTMLElement>('textarea, input, select, .main')?.focus();
   }, []);
-  const closeProposed = ifProposed((id, saved) => {
-    announceProposed([id], saved);
+  const closeProposed = catchProposed((id, saved) => {
+    showProposedToast([id], saved);
     onProposed?.();
     onCancel();
   });

@@ -1,9 +1,9 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
-import { address, linkTo, setQuery } from '../lib/address.ts';
-import { formatExact, formatNumber, formatWhen } from '../lib/format.ts';
+import { linkTo, route, setQuery } from '../lib/address.ts';
+import { formatDateTime, formatNumber, formatShortTime } from '../lib/format.ts';
 import { focusOn } from '../lib/keyboard.ts';
-import type { Definition } from '../lib/policies.ts';
+import type { PolicyDefinition } from '../lib/policies.ts';
 import { describeScope } from '../lib/scopes.ts';
 
 type ButtonProps = {
@@ -19,7 +19,7 @@ export function Button({ label, onClick, ...rest }: ButtonProps) {
 }
 
 /** A filter input bound to `q` in the URL. Enter or the down arrow moves the focus to the list. */
-export function Filter({ label, isOff }: { label: string; isOff?: boolean }) {
+export function FilterInput({ label, isOff }: { label: string; isOff?: boolean }) {
   return (
     <input
       type="search"
@@ -28,7 +28,7 @@ export function Filter({ label, isOff }: { label: string; isOff?: boolean }) {
       placeholder={label}
       autocomplete="off"
       spellcheck={false}
-      value={address.value.query.q ?? ''}
+      value={route.value.query.q ?? ''}
       onInput={({ currentTarget }) => setQuery({ q: currentTarget.value })}
       onKeyDown={(event) => {
         if (event.key !== 'Enter' && event.key !== 'ArrowDown') return;
@@ -45,7 +45,7 @@ export function Chip({ id, label, count }: { id?: string; label: string; count?:
     <button
       type="button"
       class="chip"
-      aria-pressed={address.value.query.show === id}
+      aria-pressed={route.value.query.show === id}
       onClick={() => setQuery({ show: id })}
     >
       {label} {count !== undefined && <em>{formatNumber(count)}</em>}
@@ -55,10 +55,10 @@ export function Chip({ id, label, count }: { id?: string; label: string; count?:
 
 /** Formatting is slow, so the tooltip is built only on hover. */
 function setExactTimeTooltip({ currentTarget }: { currentTarget: HTMLTimeElement }): void {
-  currentTarget.title = formatExact(currentTarget.dateTime);
+  currentTarget.title = formatDateTime(currentTarget.dateTime);
 }
 
-export function Time({ at, format = formatWhen }: { at: string; format?: (time: string) => string }) {
+export function Time({ at, format = formatShortTime }: { at: string; format?: (time: string) => string }) {
   return (
     <time dateTime={at} onPointerMove={setExactTimeTooltip}>
       {format(at)}
@@ -67,8 +67,8 @@ export function Time({ at, format = formatWhen }: { at: string; format?: (time: 
 }
 
 /** Shows a pillar's name. Rules, directives and techniques are labeled with their kind. */
-export function KeyName({ name, definition }: { name: string; definition: Definition | undefined }) {
-  if (definition === undefined) return showName(name);
+export function KeyName({ name, definition }: { name: string; definition: PolicyDefinition | undefined }) {
+  if (definition === undefined) return formatName(name);
   return (
     <>
       <small class="kind">{definition.kind}</small> {definition.id}
@@ -91,7 +91,7 @@ export function CollectionLinks({ ids }: { ids: readonly string[] }) {
 }
 
 /** A button that offers to show updates. It floats, so that nothing shifts under the pointer. */
-export function News({ text, onShow }: { text: string | false; onShow: () => void }) {
+export function UpdatesButton({ text, onShow }: { text: string | false; onShow: () => void }) {
   return (
     <div class="news" role="status">
       {text && <Button onClick={onShow}>{text}</Button>}

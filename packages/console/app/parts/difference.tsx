@@ -1,28 +1,31 @@
-import { type ChangeView, type Line, viewChange, visibleName } from '@colonnade/value/changes';
-import type { Difference as Change } from '@colonnade/value/diff';
-import { showPath } from '@colonnade/value/outline';
+import { buildChangeView, type ChangeView, type DiffLine, escapeName } from '@colonnade/value/changes';
+import type { ValueDifference as Change } from '@colonnade/value/diff';
+import { describeFieldPath } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
-import { changesOf, readableOf } from '../lib/changes.ts';
-import { type Holder, isWholeSecret } from '../lib/values.ts';
+import { findNestedChanges, toComparableOutline } from '../lib/changes.ts';
+import { isWholeSecret, type ValueHolder } from '../lib/values.ts';
 import { Button } from './controls.tsx';
 
 const INITIAL_CHANGE_LIMIT = 20;
 const TAGS = { removed: 'del', added: 'ins', context: 'span', note: 'i' } as const;
 
-type Sides = { before: Holder | undefined; after: Holder | undefined };
+type Sides = { before: ValueHolder | undefined; after: ValueHolder | undefined };
 
 /** Shows a diff, with removals in ochre and additions in blue. Mappings and lists are compared by path. */
-export function Difference({ before, after }: Sides) {
+export function ValueDiff({ before, after }: Sides) {
   const [limit, setLimit] = useState(INITIAL_CHANGE_LIMIT);
   if (isWholeSecret(before ?? {}) || isWholeSecret(after ?? {}))
     return <p class="faint">Changes to a secret are not shown.</p>;
-  const changes = before && after && changesOf(before, after, limit + 1);
+  const changes = before && after && findNestedChanges(before, after, limit + 1);
   const isHidden = Boolean(after?.hidden);
   const hasHiddenChanged =
     after !== undefined && after.op !== 'delete' && Boolean(before?.hidden) !== isHidden;
   const hiddenNote = isHidden ? 'It becomes hidden.' : 'It is no longer hidden.';
   if (changes === undefined) {
-    const view = viewChange({ before: before && readableOf(before), after: after && readableOf(after) });
+    const view = buildChangeView({
+      before: before && toComparableOutline(before),
+      after: after && toComparableOutline(after),
+    });
     const notes = [
       hasHiddenChanged && hiddenNote,
       (before?.purged || after?.purged) && 'One of the values was purged.',
@@ -49,10 +52,10 @@ export function Difference({ before, after }: Sides) {
 }
 
 function ChangeLine(change: Change) {
-  const { inline, lines, note } = viewChange(change);
+  const { inline, lines, note } = buildChangeView(change);
   return (
     <li>
-      <b class="mono">{visibleName(showPath(change.steps))}</b>
+      <b class="mono">{escapeName(describeFieldPath(change.steps))}</b>
       {(inline || note) && ': '}
       {inline && <Inline {...inline} />}
       {note && (inline ? ` (${note})` : note)}
@@ -74,7 +77,7 @@ function Lines({
   lines,
   notes = [],
 }: {
-  lines: readonly Line[];
+  lines: readonly DiffLine[];
   notes?: readonly (string | false | undefined)[];
 }) {
   return (

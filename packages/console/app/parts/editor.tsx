@@ -1,12 +1,12 @@
 import { useLayoutEffect } from 'preact/hooks';
-import { openEditor, type Task } from '../editor/task.ts';
+import { type EditorTask, openEditor } from '../editor/task.ts';
 
 /** Opens the editor on mount. `onClose` is called after a save, and also when the user leaves with a draft. */
-export function Opener({ task, onClose }: { task: Task; onClose: () => void }) {
+export function EditorOpener({ task, onClose }: { task: EditorTask; onClose: () => void }) {
   useLayoutEffect(() => openEditor({ task, onClose }), []);
   return null;
 }
 
 export function Editor({ pid, onClose }: { pid: string; onClose: () => void }) {
-  return <Opener task={{ kind: 'change', pid }} onClose={onClose} />;
+  return <EditorOpener task={{ kind: 'change', pid }} onClose={onClose} />;
 }

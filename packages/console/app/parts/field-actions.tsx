@@ -1,25 +1,25 @@
-import { escapeInvisible, showName, type ValueObject } from '@colonnade/value/json';
-import { recipeOf } from '@colonnade/value/outline';
+import { escapeInvisible, formatName, type ValueObject } from '@colonnade/value/json';
+import { getRecipe } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
-import { call } from '../api/client.ts';
-import { write } from '../api/write.ts';
-import { Confirm } from './confirm.tsx';
-import { Opener } from './editor.tsx';
-import { announce } from './toast.tsx';
+import { callApi } from '../api/client.ts';
+import { submitWrite } from '../api/write.ts';
+import { ConfirmForm } from './confirm.tsx';
+import { EditorOpener } from './editor.tsx';
+import { showToast } from './toast.tsx';
 
 /** A marker in a stored pillar. `field` is its path. */
-export type FieldProps = { pid: string; field: string; marker: ValueObject; onClose: () => void };
+export type FieldActionProps = { pid: string; field: string; marker: ValueObject; onClose: () => void };
 
-export function ReplaceField({ pid, field, marker, onClose }: FieldProps) {
-  return <Opener task={{ kind: 'field', pid, field, marker }} onClose={onClose} />;
+export function ReplaceField({ pid, field, marker, onClose }: FieldActionProps) {
+  return <EditorOpener task={{ kind: 'field', pid, field, marker }} onClose={onClose} />;
 }
 
 /**
  * Asks crypto-kms to regenerate a value.
  * @param minion `MASTER/ID`, if a minion is being shown
  */
-export function RotateField({ pid, field, marker, minion, onClose }: FieldProps & { minion?: string }) {
-  const { per, previous } = recipeOf(marker);
+export function RotateField({ pid, field, marker, minion, onClose }: FieldActionProps & { minion?: string }) {
+  const { per, previous } = getRecipe(marker);
   const [dropsPrevious, setDropsPrevious] = useState(false);
   const targetMinion = per === 'minion' ? minion : undefined;
   const rotate = async (reason: string) => {
@@ -29,16 +29,16 @@ export function RotateField({ pid, field, marker, minion, onClose }: FieldProps 
       ...(targetMinion !== undefined && { minion: targetMinion }),
     };
     const params = { pid };
-    const pillar = await call('GET /pillars/:pid', { params });
-    await write('POST /pillars/:pid/rotate', { params, body }, pillar, reason);
-    const name = escapeInvisible(field) || showName(pillar.name);
-    announce(
+    const pillar = await callApi('GET /pillars/:pid', { params });
+    await submitWrite('POST /pillars/:pid/rotate', { params, body }, pillar, reason);
+    const name = escapeInvisible(field) || formatName(pillar.name);
+    showToast(
       `${name} ${per === 'minion' && targetMinion === undefined ? 'is being rotated' : 'was rotated'}.`,
     );
     onClose();
   };
   return (
-    <Confirm
+    <ConfirmForm
       title={`Rotate ${escapeInvisible(field) || 'the value'}`}
       action={`Rotate for ${targetMinion ? 'this minion' : 'all its minions'}`}
       onConfirm={rotate}
@@ -51,6 +51,6 @@ export function RotateField({ pid, field, marker, minion, onClose }: FieldProps 
           Do not keep the current value as the previous one
         </label>
       )}
-    </Confirm>
+    </ConfirmForm>
   );
 }

@@ -1,11 +1,18 @@
 import type { ExplainedField } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value/json';
-import { plainOf, recipeOf, tagOf } from '@colonnade/value/outline';
+import { getMarkerTag, getRecipe, outlineToValue } from '@colonnade/value/outline';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { mayOn } from '../api/rights.ts';
+import { hasPermissionOn } from '../api/rights.ts';
 import { describeScope } from '../lib/scopes.ts';
-import { holderOf, isStop, showBriefly, showField, showFully, toCopied } from '../lib/values.ts';
+import {
+  formatField,
+  formatFullValue,
+  formatShortValue,
+  isStop,
+  toClipboardText,
+  toValueHolder,
+} from '../lib/values.ts';
 import { Button } from './controls.tsx';
 import { CopyButton } from './copy.tsx';
 import { ReplaceField, RotateField } from './field-actions.tsx';
@@ -36,14 +43,15 @@ export function Field({
   const [isChanging, setChanging] = useState(false);
   const { path, pid = '', field = '', from, fault, refers_to: targets = [] } = row;
   const marker = row.marker as ValueObject;
-  const tag = tagOf(row.marker);
+  const tag = getMarkerTag(row.marker);
   const pillar = tag === '!sealed' || tag === '!generate' ? placeOf?.(pid) : undefined;
-  const isPerMinion = tag === '!generate' && recipeOf(marker).per === 'minion';
+  const isPerMinion = tag === '!generate' && getRecipe(marker).per === 'minion';
   const revealTarget = isPerMinion
     ? row.generated_pid && { pid: row.generated_pid, field: '' }
     : { pid, field };
   const isOnlySecret = pillar && revealTarget && (tag === '!sealed' || typeof row.value === 'string');
-  const plain = row.is_secret || fault !== undefined || tag === '!remove' ? undefined : plainOf(row.value);
+  const plain =
+    row.is_secret || fault !== undefined || tag === '!remove' ? undefined : outlineToValue(row.value);
   const onClose = () => setChanging(false);
   return (
     <li class="field">
@@ -52,21 +60,21 @@ export function Field({
       </span>
       {!isOnlySecret && (
         <span class="mono content">
-          {plain === undefined ? showField(row) : showFully(holderOf(row.value))}
+          {plain === undefined ? formatField(row) : formatFullValue(toValueHolder(row.value))}
         </span>
       )}
       <Origins from={from} />
       {plain !== undefined && (
-        <CopyButton isBare label={`Copy ${path || 'the value'}`} text={() => toCopied(plain)} />
+        <CopyButton isBare label={`Copy ${path || 'the value'}`} text={() => toClipboardText(plain)} />
       )}
       {pillar && revealTarget && !isChanging && (
-        <Secret key={showBriefly({ outline: marker })} place={pillar} {...revealTarget}>
-          {mayOn('pillar:write', pillar) && (
+        <Secret key={formatShortValue({ outline: marker })} place={pillar} {...revealTarget}>
+          {hasPermissionOn('pillar:write', pillar) && (
             <Button onClick={() => setChanging(true)}>{tag === '!sealed' ? 'Replace' : 'Rotate'}</Button>
           )}
         </Secret>
       )}
-      {pillar && !revealTarget && !isChanging && mayOn('pillar:write', pillar) && (
+      {pillar && !revealTarget && !isChanging && hasPermissionOn('pillar:write', pillar) && (
         <Button onClick={() => setChanging(true)}>Rotate</Button>
       )}
       {targets.map((target) => (

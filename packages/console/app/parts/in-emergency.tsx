@@ -1,13 +1,13 @@
-import { seesEstate } from '../api/client.ts';
-import { mayEverywhere } from '../api/rights.ts';
+import { canReadEstate } from '../api/client.ts';
+import { hasGlobalPermission } from '../api/rights.ts';
 import { linkTo } from '../lib/address.ts';
 
 /** Marks a write as an emergency, and links to its record if the user may read it. */
-export function InEmergency({ proposal }: { proposal: string }) {
+export function EmergencyLabel({ proposal }: { proposal: string }) {
   return (
     <>
       <b> in an emergency</b>
-      {proposal && (seesEstate() || mayEverywhere('audit:read')) && (
+      {proposal && (canReadEstate() || hasGlobalPermission('audit:read')) && (
         <>
           {' '}
           (<a href={linkTo(['proposals', proposal])}>review</a>)

@@ -30,7 +30,13 @@ export function TextField({ label, value, onChange, hint }: Props<string>) {
 
 type Options<T> = { options: readonly (readonly [value: T, text: string])[] };
 
-export function Choice<T extends string>({ label, value, onChange, hint, options }: Props<T> & Options<T>) {
+export function SelectField<T extends string>({
+  label,
+  value,
+  onChange,
+  hint,
+  options,
+}: Props<T> & Options<T>) {
   const id = useId();
   // Avoid rerendering thousands of options on every keystroke in another field.
   const optionElements = useMemo(
@@ -64,7 +70,7 @@ type CheckboxGroupProps<T> = Options<T> & {
   onChange: (value: T[]) => void;
 };
 
-export function Checks<T extends string>({ label, value, onChange, options }: CheckboxGroupProps<T>) {
+export function CheckboxGroup<T extends string>({ label, value, onChange, options }: CheckboxGroupProps<T>) {
   const toggle = (option: T) =>
     value.includes(option) ? value.filter((other) => other !== option) : [...value, option];
   return (

@@ -1,4 +1,4 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { Button } from './controls.tsx';
@@ -52,7 +52,7 @@ export function Details({ rows }: { rows: Record<string, string | undefined> }) 
           text && (
             <div key={name}>
               <dt>{name}</dt>
-              <dd>{showName(text)}</dd>
+              <dd>{formatName(text)}</dd>
             </div>
           ),
       )}

@@ -1,9 +1,9 @@
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import type { Value } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { mayWriteIn } from '../api/rights.ts';
+import { canWriteInScope } from '../api/rights.ts';
 import { Button } from './controls.tsx';
-import { Opener } from './editor.tsx';
+import { EditorOpener } from './editor.tsx';
 
 type NewPillarProps = {
   pillarenv: string;
@@ -18,7 +18,7 @@ type NewPillarProps = {
 
 /** Creates a pillar in a scope: plain, secret or generated. @public */
 export function NewPillar({ onClose, ...task }: NewPillarProps) {
-  return <Opener task={{ kind: 'create', ...task }} onClose={onClose} />;
+  return <EditorOpener task={{ kind: 'create', ...task }} onClose={onClose} />;
 }
 
 /**
@@ -27,7 +27,7 @@ export function NewPillar({ onClose, ...task }: NewPillarProps) {
 export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps, 'pillarenv' | 'scopes'>) {
   const [isOpen, setOpen] = useState(false);
   const allowedScopes = [...new Set([pillarenv, ...scopes.toReversed()])].filter(
-    (scope) => takesNewPillars(scope) && mayWriteIn(scope),
+    (scope) => acceptsNewPillars(scope) && canWriteInScope(scope),
   );
   const [defaultScope] = allowedScopes;
   if (defaultScope === undefined) return null;
@@ -40,6 +40,6 @@ export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps,
 }
 
 /** Pillars of tasks and templates are created along with the task or template. */
-export function takesNewPillars(pillarenv: string): boolean {
+export function acceptsNewPillars(pillarenv: string): boolean {
   return ['plain', 'collection', 'minion'].includes(parseEnv(pillarenv).kind);
 }

@@ -1,18 +1,18 @@
 import type { ProposalView } from '@colonnade/contracts';
-import { plural } from '@colonnade/contracts/words';
-import { escapeInvisible, showName } from '@colonnade/value/json';
+import { pluralize } from '@colonnade/contracts/words';
+import { escapeInvisible, formatName } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
-import { type Loaded, useLoad } from '../api/load.ts';
+import { type LoadState, useLoad } from '../api/load.ts';
 import {
   type Protection,
+  proposalAffects,
   readSafeguards,
   type Safeguards as SafeguardData,
   type Schema,
-  touches,
 } from '../api/safeguards.ts';
 import { linkTo } from '../lib/address.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
-import { showFully } from '../lib/values.ts';
+import { formatFullValue } from '../lib/values.ts';
 
 type SafeguardTarget = { pillarenv: string; name?: string };
 
@@ -28,7 +28,7 @@ export function Safeguards(target: SafeguardTarget) {
 }
 
 /** Has no data while another scope's safeguards are being replaced. */
-export function useSafeguards(pillarenv: string): Loaded<SafeguardData> {
+export function useSafeguards(pillarenv: string): LoadState<SafeguardData> {
   const loaded = useLoad((signal) => readSafeguards(pillarenv, signal), [pillarenv]);
   return loaded.data?.pillarenv === pillarenv ? loaded : { ...loaded, data: undefined };
 }
@@ -37,13 +37,13 @@ export function SafeguardList({
   pillarenv,
   name,
   loaded: { data, error },
-}: SafeguardTarget & { loaded: Loaded<SafeguardData> }) {
+}: SafeguardTarget & { loaded: LoadState<SafeguardData> }) {
   if (error !== undefined)
     return <p class="faint">Could not check for protections, schemas and proposals: {error.message}.</p>;
   if (data === undefined) return null;
   const { covering, others, repository } = data;
   const schemas = data.schemas.filter((schema) => name === undefined || schema.name === name);
-  const proposals = data.proposals.filter((proposal) => touches(proposal, pillarenv, name));
+  const proposals = data.proposals.filter((proposal) => proposalAffects(proposal, pillarenv, name));
   const protectionCount = covering.length + others.length;
   if (protectionCount + schemas.length + proposals.length === 0 && repository === undefined) return null;
   return (
@@ -85,7 +85,7 @@ function Row({ term, count, children }: { term: string; count: number; children:
   if (count === 0) return null;
   return (
     <>
-      <dt>{plural(count, term)}</dt>
+      <dt>{pluralize(count, term)}</dt>
       <dd>{children}</dd>
     </>
   );
@@ -104,12 +104,12 @@ function SchemaText({ collection_id, required, schema }: Schema) {
   return (
     <details>
       <summary>
-        Defined in {showName(collection_id ?? 'base')}
+        Defined in {formatName(collection_id ?? 'base')}
         {required && '; the pillar is required'}
       </summary>
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it */}
       <pre class="mono" tabIndex={0}>
-        {schema === true ? 'Any value is allowed.' : showFully({ value: schema })}
+        {schema === true ? 'Any value is allowed.' : formatFullValue({ value: schema })}
       </pre>
     </details>
   );
@@ -130,7 +130,7 @@ function ProposalLinks({ proposals }: { proposals: ProposalView[] }) {
 }
 
 function formatNameList(names: readonly string[], type: Intl.ListFormatType): string {
-  const shownNames = [...new Set(names)].map(showName);
+  const shownNames = [...new Set(names)].map(formatName);
   const rest = shownNames.splice(MAX_NAMES_SHOWN);
   return new Intl.ListFormat('en', { type }).format(
     rest.length > 0 ? [...shownNames, formatCount(rest.length, 'other')] : shownNames,

@@ -1,7 +1,7 @@
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
 import { useId, useState } from 'preact/hooks';
-import { call, seesEstate } from '../api/client.ts';
-import { PAGE_ROWS, readPages, useLoad } from '../api/load.ts';
+import { callApi, canReadEstate } from '../api/client.ts';
+import { PAGE_SIZE, readPages, useLoad } from '../api/load.ts';
 import { ActionError } from './states.tsx';
 
 const MAX_SUGGESTIONS = 20;
@@ -44,7 +44,7 @@ export function useScopeChoice(label: string) {
         <p class="faint">
           {suggestions[0]
             ? `Enter a full name, such as ${suggestions[0].text}.`
-            : seesEstate()
+            : canReadEstate()
               ? 'No collection or minion has this name.'
               : 'Your role does not cover any collection or minion with this name.'}
         </p>
@@ -57,7 +57,7 @@ export function useScopeChoice(label: string) {
 
 async function readSharedScopes(signal: AbortSignal): Promise<Scope[]> {
   const records = await readPages((cursor) =>
-    call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
+    callApi('GET /collections', { query: { cursor, limit: PAGE_SIZE }, signal }),
   );
   const collections = records.map(({ id, owner }) => ({
     // A collection may itself be named `base`.
@@ -71,7 +71,7 @@ async function readSharedScopes(signal: AbortSignal): Promise<Scope[]> {
 async function findMinions(text: string, signal: AbortSignal): Promise<Scope[]> {
   const search = text.split('/').at(-1);
   if (!search) return [];
-  const { items } = await call('GET /minions', { query: { search, limit: '100' }, signal });
+  const { items } = await callApi('GET /minions', { query: { search, limit: '100' }, signal });
   return items.map(({ master, id }) => ({
     text: `${master}/${id}`,
     kind: 'minion',

@@ -1,11 +1,11 @@
-import { entriesOf, isMapping, showName, type Value } from '@colonnade/value/json';
+import { formatName, isMapping, orderedEntries, type Value } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { call } from '../api/client.ts';
-import { isVisible } from '../api/live.ts';
+import { callApi } from '../api/client.ts';
+import { isTabVisible } from '../api/live.ts';
 import { useAction } from '../api/load.ts';
-import { mayOn } from '../api/rights.ts';
-import { MASK, showFully, toCopied } from '../lib/values.ts';
+import { hasPermissionOn } from '../api/rights.ts';
+import { formatFullValue, MASK, toClipboardText } from '../lib/values.ts';
 import { Button } from './controls.tsx';
 import { CopyButton } from './copy.tsx';
 import { Icon } from './icon.tsx';
@@ -33,7 +33,7 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
   const { run, error } = useAction();
   const fetchSecret = async () =>
     (
-      await call('POST /pillars/:pid/reveal', {
+      await callApi('POST /pillars/:pid/reveal', {
         params: { pid },
         query: { field: field || undefined, proposal },
       })
@@ -41,27 +41,27 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
   const reveal = async () => {
     const value = await fetchSecret();
     valueElement.current?.replaceChildren(
-      field === undefined ? showFully({ value }) : formatGeneratedValue(value),
+      field === undefined ? formatFullValue({ value }) : formatGeneratedValue(value),
     );
     setShown(true);
   };
   useLayoutEffect(() => {
     if (!isShown) return;
-    if (!isVisible.value) setShown(false);
+    if (!isTabVisible.value) setShown(false);
     const element = valueElement.current;
     const timer = setTimeout(() => setShown(false), REVEAL_DURATION_MS);
     return () => {
       clearTimeout(timer);
       element?.replaceChildren();
     };
-  }, [isShown, isVisible.value]);
+  }, [isShown, isTabVisible.value]);
   return (
     <div class="secret">
       <p class="big mono" translate={false}>
         <span ref={valueElement} />
         {!isShown && MASK}
       </p>
-      {mayOn('secret:reveal', place) && (
+      {hasPermissionOn('secret:reveal', place) && (
         <>
           {' '}
           <Button
@@ -71,7 +71,7 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
             <Icon name={isShown ? 'lock' : 'reveal'} />
             {isShown ? 'Hide' : 'Reveal for 30 s'}
           </Button>
-          <CopyButton label="Copy the secret" text={async () => toCopied(await fetchSecret())} />
+          <CopyButton label="Copy the secret" text={async () => toClipboardText(await fetchSecret())} />
         </>
       )}
       {children}
@@ -82,8 +82,8 @@ export function Secret({ pid, field, proposal, place, children }: SecretProps) {
 
 /** Lists the parts of a generated value on separate lines, so that a key can be copied. */
 function formatGeneratedValue(value: Value): string {
-  if (!isMapping(value)) return showFully({ value });
-  return entriesOf(value)
-    .map(([key, part]) => `${showName(key)}:\n${formatGeneratedValue(part)}`)
+  if (!isMapping(value)) return formatFullValue({ value });
+  return orderedEntries(value)
+    .map(([key, part]) => `${formatName(key)}:\n${formatGeneratedValue(part)}`)
     .join('\n');
 }

@@ -10,7 +10,7 @@ type TableProps<T> = {
 /** On a phone, a table with more columns than this shows each row as a list. */
 const MAX_PHONE_COLUMNS = 4;
 
-export function Sheet<T>({ empty = 'None.', ...table }: TableProps<T> & { empty?: ComponentChildren }) {
+export function TableCard<T>({ empty = 'None.', ...table }: TableProps<T> & { empty?: ComponentChildren }) {
   return (
     <section class="sheet">
       <h2>{table.title}</h2>

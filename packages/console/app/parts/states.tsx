@@ -1,9 +1,9 @@
 import { escapeInvisible } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { ApiError, detailsOf, hasStatus, user } from '../api/client.ts';
-import { isTransient, type Loaded, RETRY_S } from '../api/load.ts';
-import { listRoles } from '../lib/roles.ts';
+import { ApiError, getErrorDetails, hasStatus, user } from '../api/client.ts';
+import { isTransient, type LoadState, RETRY_SECONDS } from '../api/load.ts';
+import { formatRoles } from '../lib/roles.ts';
 import { Button } from './controls.tsx';
 
 const SKELETON_WIDTHS = [62, 48, 71, 40, 55, 66, 44, 58];
@@ -14,7 +14,7 @@ export function Await<T>({
   what,
   children,
 }: {
-  loaded: Loaded<T>;
+  loaded: LoadState<T>;
   what: string;
   children: (data: T) => ComponentChildren;
 }) {
@@ -54,7 +54,7 @@ export function EmptyState({
 }
 
 /** Shown instead of a screen that the user's roles do not cover. */
-export function NotCovered({ what, children }: { what: string; children?: ComponentChildren }) {
+export function AccessDenied({ what, children }: { what: string; children?: ComponentChildren }) {
   return (
     <EmptyState kind="denied" title={`Your role does not cover ${what}`}>
       <p>{describeRoles()}. Ask an admin for a role that covers this.</p>
@@ -66,17 +66,17 @@ export function NotCovered({ what, children }: { what: string; children?: Compon
 function LoadError({ error, what, retry }: { error: Error; what: string; retry: () => void }) {
   if (hasStatus(error, 403)) {
     return (
-      <NotCovered what={what}>
+      <AccessDenied what={what}>
         <p class="faint">Cause: {describeError(error)}.</p>
         <RequestId error={error} />
-      </NotCovered>
+      </AccessDenied>
     );
   }
   return (
     <EmptyState kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
       <p>Cause: {describeError(error)}.</p>
       <p class="faint">
-        Nothing was changed. {isTransient(error) && `The console retries every ${RETRY_S} seconds.`}
+        Nothing was changed. {isTransient(error) && `The console retries every ${RETRY_SECONDS} seconds.`}
       </p>
       <RequestId error={error} />
       <Button onClick={retry}>Try again now</Button>
@@ -108,7 +108,7 @@ export function ActionError({ error, lead }: { error: Error | undefined; lead?: 
  * editor of one collection that they already have it.
  */
 function describeError(error: Error): string {
-  const { permission, place } = detailsOf(error, 'needs_right') ?? {};
+  const { permission, place } = getErrorDetails(error, 'needs_right') ?? {};
   // For other kinds of denial, keep the API's message, which explains why the permission is needed.
   if (place !== 'target' && place !== 'estate') return escapeInvisible(error.message);
   return `you lack the permission ${permission} ${place === 'target' ? 'here' : 'for the whole estate'}`;
@@ -122,5 +122,5 @@ function RequestId({ error }: { error: Error }) {
 
 /** Returns a sentence such as `You are viewer; editor for web, limited to pillars that begin with app_`. */
 export function describeRoles(): string {
-  return `You are ${user.value ? listRoles(user.value) : 'not signed in'}`;
+  return `You are ${user.value ? formatRoles(user.value) : 'not signed in'}`;
 }

@@ -15,7 +15,7 @@ type Message = { text: string; undo?: Write | readonly Write[]; link?: { href: s
 const message = signal<Message | undefined>(undefined);
 
 /** Shows a confirmation with the write's warnings and an optional Undo button, and refreshes the screen. */
-export function announce(text: string, undo?: Message['undo']): void {
+export function showToast(text: string, undo?: Message['undo']): void {
   message.value = { text: withWarnings(text), undo };
   refresh();
 }
@@ -28,7 +28,7 @@ function withWarnings(text: string): string {
  * Reports that changes became proposals, and links to them.
  * @param saved the number of other changes that were saved, or a sentence describing them
  */
-export function announceProposed(ids: readonly string[], saved: number | string = 0): void {
+export function showProposedToast(ids: readonly string[], saved: number | string = 0): void {
   const savedNote =
     typeof saved === 'string' ? saved : saved > 0 ? `${formatCount(saved, 'other change')} saved.` : '';
   const link =
@@ -59,8 +59,8 @@ async function undoAll(undos: readonly Write[]): Promise<void> {
   };
   const ids = await writeEach(undos.map((undo) => () => undo().catch(recordRefusal)));
   if (refusal !== undefined) throw refusal;
-  if (ids.length > 0) announceProposed(ids, undos.length - ids.length);
-  else announce('Undone.');
+  if (ids.length > 0) showProposedToast(ids, undos.length - ids.length);
+  else showToast('Undone.');
 }
 
 export function Toast() {
@@ -76,7 +76,7 @@ export function Toast() {
     return () => clearInterval(timer);
   }, [message.value]);
   useEffect(() => dismiss, []);
-  const onUndo = () => undoAll(undos).catch((error: Error) => announce(`Undo failed: ${error.message}.`));
+  const onUndo = () => undoAll(undos).catch((error: Error) => showToast(`Undo failed: ${error.message}.`));
   return (
     <div class="toast" role="status">
       {text}

@@ -1,6 +1,6 @@
-import { type Step, writePath } from '@colonnade/value/outline';
+import { formatFieldPath, type PathStep } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
-import { branchesOf, type Leaf } from '../lib/fields.ts';
+import { groupLeaves, type Leaf } from '../lib/fields.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
 import { Button } from './controls.tsx';
 import { Field, type FieldContext, Origins } from './field.tsx';
@@ -13,9 +13,9 @@ const INITIAL_MEMBER_LIMIT = 20;
 type TreeProps = FieldContext & { leaves: readonly Leaf[]; depth?: number };
 
 /** Shows a value as a collapsible tree, with the origin of each field. Collapsed branches are not rendered. */
-export function Tree({ leaves, depth = 0, ...context }: TreeProps) {
+export function ValueTree({ leaves, depth = 0, ...context }: TreeProps) {
   const [limit, setLimit] = useState(INITIAL_MEMBER_LIMIT);
-  const branches = useMemo(() => branchesOf(leaves, depth), [leaves]);
+  const branches = useMemo(() => groupLeaves(leaves, depth), [leaves]);
   const isExpanded = leaves.length <= MAX_EXPANDED_FIELDS || branches.length === 1;
   return (
     <ul class="fields" aria-label={depth === 0 ? 'Fields' : undefined}>
@@ -24,7 +24,7 @@ export function Tree({ leaves, depth = 0, ...context }: TreeProps) {
         return first && first.steps.length <= depth + 1 ? (
           <Field
             key={step}
-            name={first.steps.length === 0 ? '' : writePath([step])}
+            name={first.steps.length === 0 ? '' : formatFieldPath([step])}
             field={first.field}
             {...context}
           />
@@ -50,19 +50,19 @@ export function Tree({ leaves, depth = 0, ...context }: TreeProps) {
   );
 }
 
-function Branch({ step, isUnfolded, ...tree }: TreeProps & { step: Step; isUnfolded: boolean }) {
+function Branch({ step, isUnfolded, ...tree }: TreeProps & { step: PathStep; isUnfolded: boolean }) {
   const fields = tree.leaves.map(({ field }) => field);
   const [isOpen, setOpen] = useState(isUnfolded || fields.some(({ fault }) => fault !== undefined));
   return (
     <li class="branching">
       <button type="button" class="fold" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
         <Icon name="next" />
-        <span class="mono">{writePath([step])}</span>
+        <span class="mono">{formatFieldPath([step])}</span>
         {!isOpen && <small>{formatCount(fields.length, 'field')}</small>}
         {!isOpen && fields.some(({ is_secret }) => is_secret) && <Icon name="lock" />}
         {!isOpen && <Origins from={[...new Set(fields.flatMap(({ from }) => from))]} />}
       </button>
-      {isOpen && <Tree {...tree} />}
+      {isOpen && <ValueTree {...tree} />}
     </li>
   );
 }

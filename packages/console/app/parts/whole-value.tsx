@@ -1,18 +1,18 @@
-import { outlineOf } from '@colonnade/value/outline';
+import { valueToOutline } from '@colonnade/value/outline';
 import { useMemo, useState } from 'preact/hooks';
-import { type Leaf, leavesOfFields, leavesOfOutline, type Origin } from '../lib/fields.ts';
+import { flattenOutline, type Leaf, type Origin, toLeaves } from '../lib/fields.ts';
 import { formatCount, formatNumber } from '../lib/format.ts';
-import { type Holder, holderOf, showFully, toCopied } from '../lib/values.ts';
+import { formatFullValue, toClipboardText, toValueHolder, type ValueHolder } from '../lib/values.ts';
 import { CopyButton } from './copy.tsx';
 import type { FieldContext } from './field.tsx';
-import { Tree } from './tree.tsx';
+import { ValueTree } from './tree.tsx';
 
 const MAX_LINES_SHOWN = 14;
 /** A tree with more fields than this gets a search, because the browser's own cannot find fields that are not shown. */
 const SEARCH_THRESHOLD = 12;
 
 type ValueViewProps = FieldContext & {
-  holder: Holder;
+  holder: ValueHolder;
   /** The ID of the pillar that the outline belongs to. */
   pid?: string;
   origins?: readonly Origin[];
@@ -21,7 +21,7 @@ type ValueViewProps = FieldContext & {
 };
 
 /** Shows a value that is not a whole secret, as a tree if it has fields and otherwise as text. */
-export function WholeValue({ holder, pid, origins = [], tone = '', ...context }: ValueViewProps) {
+export function ValueView({ holder, pid, origins = [], tone = '', ...context }: ValueViewProps) {
   const leaves = useMemo(() => getLeaves(holder, origins, pid), [holder]);
   const isPlain =
     !holder.is_secret && !holder.purged && holder.fields === undefined && holder.op !== 'delete';
@@ -29,12 +29,12 @@ export function WholeValue({ holder, pid, origins = [], tone = '', ...context }:
   const isTree = leaves.some(({ steps, field }) => steps.length > 0 || field.marker !== undefined);
   const text = isTree
     ? ''
-    : showFully(leaves[0] && !leaves[0].field.is_secret ? { value: leaves[0].field.value } : holder);
+    : formatFullValue(leaves[0] && !leaves[0].field.is_secret ? { value: leaves[0].field.value } : holder);
   return (
     <div class={isTree ? 'whole' : 'whole text'}>
       {isTree ? <SearchableTree leaves={leaves} {...context} /> : <Text text={text} tone={tone} />}
       {plain !== undefined && (
-        <CopyButton isBare={!isTree} label="Copy the value" text={() => toCopied(plain)} />
+        <CopyButton isBare={!isTree} label="Copy the value" text={() => toClipboardText(plain)} />
       )}
     </div>
   );
@@ -47,7 +47,7 @@ function SearchableTree({ leaves, ...context }: FieldContext & { leaves: readonl
     () => (searchTerm ? leaves.filter((leaf) => matches(leaf, searchTerm)) : leaves),
     [leaves, searchTerm],
   );
-  if (leaves.length <= SEARCH_THRESHOLD) return <Tree leaves={leaves} {...context} />;
+  if (leaves.length <= SEARCH_THRESHOLD) return <ValueTree leaves={leaves} {...context} />;
   return (
     <>
       <div class="finder">
@@ -65,25 +65,26 @@ function SearchableTree({ leaves, ...context }: FieldContext & { leaves: readonl
           {formatCount(leaves.length, 'field')}
         </small>
       </div>
-      {matchingLeaves.length > 0 && <Tree key={searchTerm} leaves={matchingLeaves} {...context} />}
+      {matchingLeaves.length > 0 && <ValueTree key={searchTerm} leaves={matchingLeaves} {...context} />}
     </>
   );
 }
 
 function matches({ steps, field }: Leaf, searchTerm: string): boolean {
-  const value = field.is_secret || field.value === undefined ? '' : showFully(holderOf(field.value));
+  const value =
+    field.is_secret || field.value === undefined ? '' : formatFullValue(toValueHolder(field.value));
   return [field.path, steps.join(':'), value].some((text) => text.toLowerCase().includes(searchTerm));
 }
 
 function getLeaves(
-  { fields, outline, value, is_secret, purged, op }: Holder,
+  { fields, outline, value, is_secret, purged, op }: ValueHolder,
   origins: readonly Origin[],
   pid?: string,
 ) {
   if (purged || op === 'delete') return [];
-  if (fields !== undefined) return leavesOfFields(fields);
-  if (outline !== undefined) return leavesOfOutline(outline, origins, pid);
-  return value === undefined || is_secret ? [] : leavesOfOutline(outlineOf(value), origins);
+  if (fields !== undefined) return toLeaves(fields);
+  if (outline !== undefined) return flattenOutline(outline, origins, pid);
+  return value === undefined || is_secret ? [] : flattenOutline(valueToOutline(value), origins);
 }
 
 function Text({ text, tone }: { text: string; tone: string }) {

@@ -2,16 +2,16 @@ import { randomUUID } from 'node:crypto';
 import type { Value } from '@colonnade/value';
 import { z } from 'zod';
 import { decodeTree, int, parseMessage, zStringMap, zValue } from '../bus/codec.ts';
-import { type BusUser, subjectOf } from '../bus/endpoints.ts';
-import { buildOwnEvent, type CloudEvent } from '../events/events.ts';
+import { type BusUser, buildSubject } from '../bus/endpoints.ts';
+import { buildSystemEvent, type CloudEvent } from '../events/events.ts';
 import { LIMITS } from '../limits.ts';
 
 export const AUDIT_STREAM = 'AUDIT';
-export const AUDIT_SUBJECTS = subjectOf('audit', '>');
+export const AUDIT_SUBJECTS = buildSubject('audit', '>');
 
 /** Each service may publish audit records only under its own name. */
 export function auditSubject(service: BusUser): string {
-  return subjectOf('audit', service);
+  return buildSubject('audit', service);
 }
 
 /** The stages and levels of audit.k8s.io/v1. */
@@ -154,7 +154,7 @@ export function decodeAuditMessage(payload: Uint8Array): readonly AuditEvent[] {
 
 /** The event that audit-sink publishes to EVENTS when the audit log needs attention. */
 export const AUDIT_ALERT = 'audit.alert';
-export const AUDIT_ALERT_SUBJECT = subjectOf('events', AUDIT_ALERT);
+export const AUDIT_ALERT_SUBJECT = buildSubject('events', AUDIT_ALERT);
 /** The CloudEvents `source` of audit alerts. */
 export const AUDIT_SOURCE = 'urn:colonnade:audit';
 
@@ -167,7 +167,7 @@ export const AUDIT_SOURCE = 'urn:colonnade:audit';
 export type AuditAlertKind = 'backlog' | 'backend_failing' | 'gap_refused' | 'gap';
 
 export function buildAuditAlert(alert: AuditAlertKind, backend: AuditBackend, details: Value): CloudEvent {
-  return buildOwnEvent({
+  return buildSystemEvent({
     type: AUDIT_ALERT,
     id: randomUUID(),
     source: AUDIT_SOURCE,
@@ -182,22 +182,22 @@ export function buildAuditAlert(alert: AuditAlertKind, backend: AuditBackend, de
  * full, such messages stay in AUDIT instead.
  */
 export const AUDIT_DEAD_STREAM = 'AUDIT_DEAD';
-export const AUDIT_DEAD_SUBJECTS = subjectOf('audit-dead', '>');
+export const AUDIT_DEAD_SUBJECTS = buildSubject('audit-dead', '>');
 
 /** Holds the heads of the file's hash chain. Old ones make room for new ones, and nobody may delete or purge them. */
 export const AUDIT_ANCHOR_STREAM = 'AUDIT_ANCHORS';
-export const AUDIT_ANCHOR_SUBJECTS = subjectOf('audit-anchors', '>');
+export const AUDIT_ANCHOR_SUBJECTS = buildSubject('audit-anchors', '>');
 
 /** Each backend of the audit log has a durable consumer with the same name. */
 export const AUDIT_BACKENDS = ['file', 'webhook'] as const;
 export type AuditBackend = (typeof AUDIT_BACKENDS)[number];
 
 export function auditDeadSubject(from: AuditBackend | 'ingest'): string {
-  return subjectOf('audit-dead', from);
+  return buildSubject('audit-dead', from);
 }
 
 export function auditAnchorSubject(backend: AuditBackend): string {
-  return subjectOf('audit-anchors', backend);
+  return buildSubject('audit-anchors', backend);
 }
 
 /** The head of the hash chain after the line for a given stream sequence. */

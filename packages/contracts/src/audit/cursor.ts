@@ -6,15 +6,15 @@ import { ColonnadeError } from '../errors.ts';
 export type StreamPosition = { storedAtNs: bigint; seq: number; index: number };
 
 /** The starting position of a search, before it has scanned any records. */
-export const NEWEST = 'newest';
+export const NEWEST_POSITION = 'newest';
 
 /** A search resumes with the records older than this position, which is valid in both logs. */
-export type AuditPosition = StreamPosition | typeof NEWEST;
+export type AuditPosition = StreamPosition | typeof NEWEST_POSITION;
 
 export type AuditCursor = {
   /** A file and an offset. They are meaningful only to the log that issued the cursor. */
   place?: string | undefined;
-  /** The output of `formatPosition`. */
+  /** The output of `formatAuditPosition`. */
   position?: string | undefined;
   /** The log to search. */
   log: 'first' | 'copy';
@@ -35,13 +35,15 @@ export function parseAuditCursor(cursor: string | undefined): AuditCursor {
   return { place: place || undefined, position, log, isLastLog: suffix === LAST_LOG_SUFFIX };
 }
 
-export function formatPosition(position: AuditPosition): string {
-  return position === NEWEST ? NEWEST : `${position.storedAtNs}.${position.seq}.${position.index}`;
+export function formatAuditPosition(position: AuditPosition): string {
+  return position === NEWEST_POSITION
+    ? NEWEST_POSITION
+    : `${position.storedAtNs}.${position.seq}.${position.index}`;
 }
 
 /** @throws ColonnadeError `unprocessable` */
-export function parsePosition(text: string | undefined): AuditPosition | undefined {
-  if (text === undefined || text === NEWEST) return text;
+export function parseAuditPosition(text: string | undefined): AuditPosition | undefined {
+  if (text === undefined || text === NEWEST_POSITION) return text;
   const [, storedAtNs, seq, index] = /^(\d{1,20})\.(\d{1,15})\.(\d{1,9})$/u.exec(text) ?? [];
   if (storedAtNs === undefined)
     throw new ColonnadeError('unprocessable', 'cursor: does not belong to this list', { field: 'cursor' });

@@ -33,14 +33,14 @@ type GapReason = (typeof GAP_REASONS)[AuditBackend][number] | 'removed_by_rotati
  * An inclusive range of stream sequences that a backend is missing, and how many records it contains. An unreadable
  * message counts as one record, though it may hold several.
  */
-export type Gap = { backend: AuditBackend; reason: GapReason; from: number; to: number; count: number };
+export type AuditGap = { backend: AuditBackend; reason: GapReason; from: number; to: number; count: number };
 
 /**
  * Builds the record that documents a gap. It is an ordinary event, so it appears where the missing records would be.
  * The same gap always gets the same ID.
  * @param time RFC 3339 with microseconds
  */
-export function gapEvent(gap: Gap, stream: string, time: string): AuditEvent {
+export function buildGapEvent(gap: AuditGap, stream: string, time: string): AuditEvent {
   const { backend, reason, from, to, count } = gap;
   const digest = createHash('sha256').update([stream, backend, reason, from, to].join('\n')).digest('hex');
   return {

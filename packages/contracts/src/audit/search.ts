@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { zTimeInput } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 
@@ -73,7 +73,7 @@ export type AuditEntry = z.infer<typeof zAuditEntry>;
 
 /** Searches the audit log, newest first. Errors: `conflict` (no JSON file), `unprocessable` (invalid `after`). */
 export const auditSearch = defineEndpoint({
-  subject: subjectOf('audit-log', 'search'),
+  subject: buildSubject('audit-log', 'search'),
   server: 'audit-sink',
   callers: ['pillar-api'],
   request: zAuditFilter.extend({
@@ -122,7 +122,7 @@ export const auditSearch = defineEndpoint({
 /** The same search, answered by the audit-sink that writes the copy of the log. */
 export const auditSearchCopy = defineEndpoint({
   ...auditSearch,
-  subject: subjectOf('audit-log', 'search-copy'),
+  subject: buildSubject('audit-log', 'search-copy'),
 });
 
 export function describeMissingAuditFiles(count: number): string {

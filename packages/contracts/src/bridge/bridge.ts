@@ -12,7 +12,7 @@ export const COMPARE_EVENT = 'master_compare_pillar_data';
 export const BRIDGE_GROUP = 'mergers';
 export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
 /** Holds the name of a merger that has recently passed its checks. */
-export const BRIDGE_FIT_KEY = 'colonnade:bridge:fit';
+export const BRIDGE_HEALTHY_KEY = 'colonnade:bridge:fit';
 export const BRIDGE_MASTERS_KEY = 'colonnade:bridge:masters';
 export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
 export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';
@@ -122,7 +122,7 @@ export function masterRedisUser(master: string): string {
  * Lua.
  * @param password appears in the rules only as a hash
  */
-export function masterAclRules(master: string, password: string): readonly string[] {
+export function buildMasterAclRules(master: string, password: string): readonly string[] {
   const requestKey = bridgeRequestKey(master);
   return [
     'reset',
@@ -140,7 +140,7 @@ export function masterAclRules(master: string, password: string): readonly strin
   ];
 }
 
-export function mergerAclRules(password: string): readonly string[] {
+export function buildMergerAclRules(password: string): readonly string[] {
   const commands = [
     ...[
       'fcall',

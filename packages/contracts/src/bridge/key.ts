@@ -21,7 +21,7 @@ export function createBridgeKey(): string {
  * @param file the key's source, for the error message
  * @throws ColonnadeError `misconfigured`
  */
-export function publicBridgeKey(privateKey: string, file: string): string {
+export function derivePublicBridgeKey(privateKey: string, file: string): string {
   if (!isBridgeKey(privateKey))
     throw new ColonnadeError(
       'misconfigured',

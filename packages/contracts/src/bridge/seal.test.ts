@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { createBridgeKey, publicBridgeKey } from './key.ts';
+import { createBridgeKey, derivePublicBridgeKey } from './key.ts';
 import {
   BRIDGE_SUITE,
-  headerOf,
   openReply,
   openRequest,
+  readSealedHeader,
   SEALED_REPLY_OVERHEAD,
   sealReply,
   sealRequest,
@@ -19,7 +19,7 @@ const hex = (text: string) => Buffer.from(text, 'hex');
 
 async function setUp(master = 'm1') {
   const privateKey = createBridgeKey();
-  const pair = { privateKey, publicKey: publicBridgeKey(privateKey, 'the key') };
+  const pair = { privateKey, publicKey: derivePublicBridgeKey(privateKey, 'the key') };
   const sender = await setUpSender(pair.publicKey, master);
   const request = sealRequest(sender, 'the request');
   return { pair, sender, request, recipient: await setUpRecipient(pair, master, request) };
@@ -30,7 +30,7 @@ test('the cipher suite matches the test vectors of RFC 9180, appendix A.7.1', as
   const pkRm = hex('194141ca6c3c3beb4792cd97ba0ea1faff09d98435012345766ee33aae2d7664');
   const enc = hex('e5e8f9bfff6c2f29791fc351d2c25ce1299aa5eaca78a757c0b4fb4bcd830918');
   const info = Buffer.from('Ode on a Grecian Urn');
-  assert.equal(publicBridgeKey(skRm.toString('base64'), 'skRm'), pkRm.toString('base64'));
+  assert.equal(derivePublicBridgeKey(skRm.toString('base64'), 'skRm'), pkRm.toString('base64'));
   const sender = await BRIDGE_SUITE.createSenderContext({
     recipientPublicKey: await BRIDGE_SUITE.kem.deserializePublicKey(pkRm),
     info,
@@ -52,7 +52,7 @@ test('the cipher suite matches the test vectors of RFC 9180, appendix A.7.1', as
 test('every string survives a round trip, and no nonce repeats', async () => {
   const { sender, recipient } = await setUp();
   const nonces = new Set<string>();
-  const numRuns = generatedCases(5000, 300);
+  const numRuns = getCaseCount(5000, 300);
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const request = sealRequest(sender, text);
@@ -97,10 +97,13 @@ test('fuzz: damaged or forged messages never decrypt, and no parser throws', asy
   };
   fc.assert(
     fc.property(arbitraryCorruption(request), arbitraryCorruption(reply), (badRequest, badReply) => {
-      assert.equal(headerOf(badRequest) !== undefined, badRequest[0] === 2 && badRequest.length >= 69);
+      assert.equal(
+        readSealedHeader(badRequest) !== undefined,
+        badRequest[0] === 2 && badRequest.length >= 69,
+      );
       assert.equal(openRequest(recipient, badRequest), undefined);
       assert.equal(openReply(sender, request, badReply), undefined);
     }),
-    { numRuns: generatedCases(40_000) },
+    { numRuns: getCaseCount(40_000) },
   );
 });

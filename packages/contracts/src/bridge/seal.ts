@@ -70,7 +70,7 @@ export async function setUpSender(publicKey: string, master: string): Promise<Se
 }
 
 /**
- * Derives the keys for a request that `headerOf` has accepted.
+ * Derives the keys for a request that `readSealedHeader` has accepted.
  * @throws HpkeError if its `enc` is not a usable public key
  */
 export async function setUpRecipient(
@@ -112,7 +112,7 @@ export function isSealed(message: Buffer): boolean {
  * `context` use the same keys.
  * @returns undefined if the request is not sealed or is too short
  */
-export function headerOf(request: Buffer): { keyId: string; context: string } | undefined {
+export function readSealedHeader(request: Buffer): { keyId: string; context: string } | undefined {
   if (!isSealed(request) || request.length < HEADER_BYTES + TAG_BYTES) return undefined;
   const context = request.toString('hex', 1, ENC_END);
   return { keyId: context.slice(0, 2 * KEY_ID_BYTES), context };

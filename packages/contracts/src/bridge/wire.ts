@@ -1,6 +1,6 @@
-import { canonicalText, type Value } from '@colonnade/value';
+import { stringifyCanonical, type Value } from '@colonnade/value';
 import { decodeTree, parseMessage } from '../bus/codec.ts';
-import { hasKeys, isText } from '../bus/fast-checks.ts';
+import { hasKeyCount, isBoundedString } from '../bus/fast-checks.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zPillarenvRequest } from '../pillars/merger.ts';
@@ -24,13 +24,14 @@ const REPLY_KEY_COUNT = 6;
 export function writeBridgeRequest(request: BridgeRequest): string {
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
     request;
-  const digest = request.inventory === undefined ? '' : `"inventory":${canonicalText(request.inventory)},`;
+  const digest =
+    request.inventory === undefined ? '' : `"inventory":${stringifyCanonical(request.inventory)},`;
   const registerField = register === undefined ? '' : `"register":${register},`;
   const sentAt = sent_at_ms === undefined ? '' : `"sent_at_ms":${sent_at_ms},`;
-  const trace = traceparent === undefined ? '' : `"traceparent":${canonicalText(traceparent)},`;
+  const trace = traceparent === undefined ? '' : `"traceparent":${stringifyCanonical(traceparent)},`;
   return (
-    `{"event":"${event}",${digest}"master":${canonicalText(master)},"minion_id":${canonicalText(minion_id)},` +
-    `"pillarenv":${canonicalText(pillarenv)},${registerField}${sentAt}"token":${canonicalText(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
+    `{"event":"${event}",${digest}"master":${stringifyCanonical(master)},"minion_id":${stringifyCanonical(minion_id)},` +
+    `"pillarenv":${stringifyCanonical(pillarenv)},${registerField}${sentAt}"token":${stringifyCanonical(token)},${trace}"ttl_ms":${ttl_ms},"v":${v}}`
   );
 }
 
@@ -47,16 +48,16 @@ function tryFastDecodeRequest(tree: Value): BridgeRequest | undefined {
   const hasSentAt = 'sent_at_ms' in tree;
   const hasDigest = 'inventory' in tree;
   const optionalCount = Number(isTraced) + Number(hasRegister) + Number(hasSentAt) + Number(hasDigest);
-  if (!hasKeys(tree, REQUEST_KEY_COUNT + optionalCount)) return undefined;
+  if (!hasKeyCount(tree, REQUEST_KEY_COUNT + optionalCount)) return undefined;
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } = tree;
   const passesFastChecks =
     v === 1n &&
     event === BRIDGE_EVENT &&
     isIntAtLeast(ttl_ms, LIMITS.bridgeTtlMinMs) &&
     (!hasSentAt || isIntAtLeast(sent_at_ms, 0)) &&
-    isText(token, 1, 8192) &&
-    (!isTraced || isText(traceparent, 0, 64)) &&
-    (!hasDigest || isText(tree.inventory, 1, 64)) &&
+    isBoundedString(token, 1, 8192) &&
+    (!isTraced || isBoundedString(traceparent, 0, 64)) &&
+    (!hasDigest || isBoundedString(tree.inventory, 1, 64)) &&
     (!hasRegister || typeof register === 'boolean') &&
     zMasterId.safeParse(master).success &&
     zMinionId.safeParse(minion_id).success &&
@@ -75,7 +76,7 @@ function isIntAtLeast(value: Value | undefined, min: number): boolean {
 export function readBridgeReply(text: string): BridgeReply {
   const tree = parseMessage(text);
   const passesFastChecks =
-    hasKeys(tree, REPLY_KEY_COUNT) &&
+    hasKeyCount(tree, REPLY_KEY_COUNT) &&
     tree.v === 1n &&
     tree.ok === true &&
     typeof tree.id === 'string' &&

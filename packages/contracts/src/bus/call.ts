@@ -1,5 +1,5 @@
 /** The context passed along with every call: its deadline and the user it is made for. */
-export type Call = {
+export type CallContext = {
   /** Measured on this process's `performance.now()` clock, so clocks on different machines are never compared. */
   deadlineMs: number;
   /** The Audit-ID of the originating HTTP request, shared by all records along the way. A client can choose it. */
@@ -8,15 +8,15 @@ export type Call = {
   user?: string;
 };
 
-export function startCall(budgetMs: number): Call {
+export function startCall(budgetMs: number): CallContext {
   return { deadlineMs: performance.now() + budgetMs };
 }
 
 /** Starts a call with a new deadline for the same user and request. */
-export function restartCall(budgetMs: number, call: Call): Call {
+export function restartCall(budgetMs: number, call: CallContext): CallContext {
   return { ...call, ...startCall(budgetMs) };
 }
 
-export function remainingMs(call: Call): number {
+export function remainingMs(call: CallContext): number {
   return Math.max(0, Math.floor(call.deadlineMs - performance.now()));
 }

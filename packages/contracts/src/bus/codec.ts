@@ -1,12 +1,12 @@
 import {
-  canonicalBytes,
-  canonicalText,
+  getRawJson,
   isValue,
-  keptJsonOf,
-  keysOf,
-  objectOf,
-  orderedText,
+  orderedKeys,
   parseValue,
+  stringifyCanonical,
+  stringifyOrdered,
+  toCanonicalBytes,
+  toOrderedObject,
   type Value,
   ValueError,
 } from '@colonnade/value';
@@ -93,17 +93,17 @@ export function decodeTree<S extends z.ZodType>(schema: S, tree: unknown): z.out
  * @throws ColonnadeError `internal` if the message violates the schema
  */
 export function encode<S extends z.ZodType>(schema: S, message: z.output<S>): Uint8Array {
-  return canonicalBytes(encodeTree(schema, message));
+  return toCanonicalBytes(encodeTree(schema, message));
 }
 
 /** Like `encode`, but returns a string. */
 export function encodeText<S extends z.ZodType>(schema: S, message: z.output<S>): string {
-  return canonicalText(encodeTree(schema, message));
+  return stringifyCanonical(encodeTree(schema, message));
 }
 
 /** Like `encodeText`, but values keep their key order, and the message's own fields follow the schema's order. */
 export function encodeOrdered<S extends z.ZodType>(schema: S, message: z.output<S>): string {
-  return orderedText(encodeTree(schema, message));
+  return stringifyOrdered(encodeTree(schema, message));
 }
 
 /**
@@ -129,10 +129,10 @@ export function encodeTree<S extends z.ZodType>(schema: S, message: z.output<S>)
 /** Optional fields that are undefined are absent on the wire. */
 function dropUndefined(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(dropUndefined);
-  if (typeof value !== 'object' || value === null || keptJsonOf(value) !== undefined) return value;
+  if (typeof value !== 'object' || value === null || getRawJson(value) !== undefined) return value;
   const fields = value as Record<string, unknown>;
-  const definedKeys = keysOf(value).filter((key) => fields[key] !== undefined);
-  return objectOf(definedKeys.map((key) => [key, dropUndefined(fields[key]) as Value]));
+  const definedKeys = orderedKeys(value).filter((key) => fields[key] !== undefined);
+  return toOrderedObject(definedKeys.map((key) => [key, dropUndefined(fields[key]) as Value]));
 }
 
 /** The maximum number of characters quoted from an unknown field's name. */

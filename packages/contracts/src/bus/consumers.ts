@@ -64,7 +64,10 @@ export const hooksConsumer: ConsumerDefinition = {
  * A second consumer of the same events, which records the minions that they affect. This way, a hook that hangs delays
  * later events but does not delay generations.
  */
-export const touchesConsumer: ConsumerDefinition = { ...hooksConsumer, durable: 'hook-runner-touches' };
+export const affectedMinionsConsumer: ConsumerDefinition = {
+  ...hooksConsumer,
+  durable: 'hook-runner-touches',
+};
 
 /** Service events have their own consumer, so that a flood of them does not delay the estate's events. */
 export const serviceHooksConsumer: ConsumerDefinition = { ...hooksConsumer, stream: SERVICE_EVENTS_STREAM };
@@ -74,7 +77,7 @@ export const CONSUMERS: readonly ConsumerDefinition[] = [
   auditFileConsumer,
   auditWebhookConsumer,
   hooksConsumer,
-  touchesConsumer,
+  affectedMinionsConsumer,
   serviceHooksConsumer,
 ];
 
@@ -82,7 +85,7 @@ export const CONSUMERS: readonly ConsumerDefinition[] = [
 export const POSSIBLE_CONSUMERS: readonly ConsumerDefinition[] = [...CONSUMERS, auditCopyConsumer];
 
 /** The subjects that a reader needs in order to fetch messages, inspect its consumer and acknowledge. */
-export function readerRights({ stream, durable }: ConsumerDefinition): readonly string[] {
+export function listReaderPermissions({ stream, durable }: ConsumerDefinition): readonly string[] {
   return [
     `$JS.API.CONSUMER.MSG.NEXT.${stream}.${durable}`,
     `$JS.API.CONSUMER.INFO.${stream}.${durable}`,
@@ -91,7 +94,11 @@ export function readerRights({ stream, durable }: ConsumerDefinition): readonly 
 }
 
 /** The subjects that the provisioner needs for a consumer. It can delete only optional consumers. */
-export function provisionerRights({ stream, durable, optional }: ConsumerDefinition): readonly string[] {
+export function listProvisionerPermissions({
+  stream,
+  durable,
+  optional,
+}: ConsumerDefinition): readonly string[] {
   return [
     `$JS.API.CONSUMER.CREATE.${stream}.${durable}`,
     `$JS.API.CONSUMER.INFO.${stream}.${durable}`,

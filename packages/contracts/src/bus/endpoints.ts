@@ -22,7 +22,7 @@ export const OPTIONAL_SERVICES: ReadonlySet<BusUser> = new Set(['tls-rotator']);
  * A handwritten codec for endpoints where the schema is too slow. Writers must produce the same output as the schema.
  * Readers return undefined for anything that is not clearly valid, and the schema then decides.
  */
-export type WireForm<Req, Res> = {
+export type WireCodec<Req, Res> = {
   writeRequest(request: Req): Uint8Array;
   /** @throws ColonnadeError `bad_request` for invalid JSON */
   readRequest(bytes: Uint8Array): Req | undefined;
@@ -32,7 +32,7 @@ export type WireForm<Req, Res> = {
 };
 
 /** The crypto-kms actions that a user can authorize with a grant. */
-export const GRANT_ACTS = [
+export const GRANT_ACTIONS = [
   'reveal',
   'reseal',
   'master.issue',
@@ -49,7 +49,7 @@ export const GRANT_ACTS = [
   'authority.rotate',
   'sign-in.trade',
 ] as const;
-export type GrantAct = (typeof GRANT_ACTS)[number];
+export type GrantAction = (typeof GRANT_ACTIONS)[number];
 
 /** A request/reply endpoint, with its server and permitted callers. NATS permissions are generated from these. */
 export type Endpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = z.ZodType> = {
@@ -63,12 +63,12 @@ export type Endpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = 
   /** The response contains a secret, so it is encrypted for the calling process. */
   sealedAnswer?: true;
   /** The action that the request's `grant` must authorize. If omitted, no grant is needed. */
-  grant?: GrantAct;
-  wire?: Partial<WireForm<z.output<Req>, z.output<Res>>>;
+  grant?: GrantAction;
+  wire?: Partial<WireCodec<z.output<Req>, z.output<Res>>>;
 };
 
 /** `colonnade.<area>.v1.<verb>`. */
-export function subjectOf(area: string, verb: string): string {
+export function buildSubject(area: string, verb: string): string {
   return `colonnade.${area}.v1.${verb}`;
 }
 
@@ -86,14 +86,14 @@ export const zWireError = z.strictObject({
 });
 
 /** The result of one batch item, which succeeds or fails independently of the others. */
-export function itemResult<S extends z.ZodType>(ok: S) {
+export function itemResultSchema<S extends z.ZodType>(ok: S) {
   return z.union([
     z.strictObject({ ok: z.literal(true), result: ok }),
     z.strictObject({ ok: z.literal(false), error: zWireError }),
   ]);
 }
 
-export function batchOf<S extends z.ZodType>(item: S) {
+export function batchSchema<S extends z.ZodType>(item: S) {
   return z.array(item).min(1).max(LIMITS.kmsBatchItems);
 }
 

@@ -3,7 +3,7 @@ import type { Value } from '@colonnade/value';
 /**
  * Whether an object has exactly `count` fields. A caller that then validates `count` fields has ruled out unknown ones.
  */
-export function hasKeys(
+export function hasKeyCount(
   value: Value | undefined,
   count: number,
 ): value is { readonly [key: string]: Value } & { [key: string]: Value } {
@@ -16,6 +16,6 @@ export function hasKeys(
 }
 
 /** Whether a value is a string of `min` to `max` UTF-16 units, which is how zod counts length. */
-export function isText(value: Value | undefined, min: number, max: number): boolean {
+export function isBoundedString(value: Value | undefined, min: number, max: number): boolean {
   return typeof value === 'string' && value.length >= min && value.length <= max;
 }

@@ -3,7 +3,13 @@ import { test } from 'node:test';
 import { EVENT_TYPES, EVENTS_SUBJECTS, eventSubject } from '../events/events.ts';
 import { POSSIBLE_CONSUMERS } from './consumers.ts';
 import { BUS_USERS } from './endpoints.ts';
-import { allBusRights, busRights, ENDPOINTS, inboxPrefix, replyPrefixes } from './permissions.ts';
+import {
+  ENDPOINTS,
+  getAllBusPermissions,
+  getBusPermissions,
+  inboxPrefix,
+  listReplyPrefixes,
+} from './permissions.ts';
 
 test('no two endpoints share a subject or a name', () => {
   assert.equal(new Set(ENDPOINTS.map((endpoint) => endpoint.subject)).size, ENDPOINTS.length);
@@ -19,7 +25,7 @@ test('a subject that names a caller is restricted to that caller', () => {
 });
 
 test('users read only their own inbox, and only the provisioner changes streams, except to make room', () => {
-  for (const [user, permissions] of allBusRights()) {
+  for (const [user, permissions] of getAllBusPermissions()) {
     const inboxes = permissions.subscribe.filter((subject) => subject.startsWith('_INBOX'));
     assert.deepEqual(inboxes, [`${inboxPrefix(user)}.>`]);
     const api = permissions.publish.filter(
@@ -34,16 +40,16 @@ test('users read only their own inbox, and only the provisioner changes streams,
 
 test('replies go to callers only', () => {
   for (const user of BUS_USERS) {
-    const published = busRights(user).publish.filter((subject) => subject.startsWith('_INBOX.'));
+    const published = getBusPermissions(user).publish.filter((subject) => subject.startsWith('_INBOX.'));
     assert.deepEqual(
       published,
-      replyPrefixes(user).map((prefix) => `${prefix}>`),
+      listReplyPrefixes(user).map((prefix) => `${prefix}>`),
     );
   }
 });
 
 test('only the owner of a consumer can use it, and only to fetch, inspect and acknowledge', () => {
-  for (const [user, permissions] of allBusRights()) {
+  for (const [user, permissions] of getAllBusPermissions()) {
     const ownConsumers = POSSIBLE_CONSUMERS.filter((consumer) => consumer.user === user);
     const acks = permissions.publish.filter((subject) => subject.startsWith('$JS.ACK'));
     assert.deepEqual(
@@ -62,7 +68,7 @@ test('only the owner of a consumer can use it, and only to fetch, inspect and ac
 test('each event type has exactly one publisher, and nobody has a wildcard for events', () => {
   const prefix = EVENTS_SUBJECTS.slice(0, -1);
   const publishers = new Map<string, string>();
-  for (const [user, { publish }] of allBusRights())
+  for (const [user, { publish }] of getAllBusPermissions())
     for (const subject of publish.filter((candidate) => candidate.startsWith(prefix))) {
       assert.doesNotMatch(subject, /[*>]/u, `${user}: ${subject}`);
       assert.equal(publishers.get(subject), undefined, `${subject} is of two users`);

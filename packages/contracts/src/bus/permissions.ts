@@ -23,7 +23,7 @@ import {
   SERVICE_EVENTS_SUBJECTS,
 } from '../events/service-events.ts';
 import { peerSubject } from '../health/fitness.ts';
-import { estateNoteOutcomes, estateNoteVerdicts } from '../health/minion-states.ts';
+import { estateRecordOutcomes, estateRecordVerdicts } from '../health/minion-states.ts';
 import { VITALS_SUBJECT } from '../health/vitals.ts';
 import {
   HOOK_HISTORY_PREFIX,
@@ -58,11 +58,16 @@ import {
   KMS_USED_PREFIX,
 } from '../kms/state.ts';
 import { hooksAccepted, hooksMinionPolicies } from '../pillars/accepted.ts';
-import { estateGenerate, estateListTouched, estateRegisterMinion, estateTotals } from '../pillars/estate.ts';
+import { estateGenerate, estateListAffected, estateRegisterMinion, estateTotals } from '../pillars/estate.ts';
 import { mergerCompile, mergerExplain, mergerRefresh } from '../pillars/merger.ts';
 import { TASK_STATES_STREAM, TASK_STATES_SUBJECTS } from '../pillars/task-states.ts';
 import { tlsPlan, tlsStatus } from '../tls.ts';
-import { auditCopyConsumer, POSSIBLE_CONSUMERS, provisionerRights, readerRights } from './consumers.ts';
+import {
+  auditCopyConsumer,
+  listProvisionerPermissions,
+  listReaderPermissions,
+  POSSIBLE_CONSUMERS,
+} from './consumers.ts';
 import { BUS_USERS, type BusUser, type Endpoint } from './endpoints.ts';
 
 /** All endpoints. Permissions, documentation and tests are generated from this list. */
@@ -113,10 +118,10 @@ export const ENDPOINTS: readonly Endpoint[] = [
   hooksMinionPolicies,
   mergerCompile,
   mergerRefresh,
-  estateListTouched,
+  estateListAffected,
   estateTotals,
-  estateNoteOutcomes,
-  estateNoteVerdicts,
+  estateRecordOutcomes,
+  estateRecordVerdicts,
   auditSearch,
   auditSearchCopy,
   tlsStatus,
@@ -140,7 +145,7 @@ export const SERVICES: ReadonlySet<BusUser> = new Set([
  * The subjects that a NATS user may publish and subscribe to. Nothing else is allowed, and `allow_responses` is never
  * used.
  */
-export type BusRights = { publish: readonly string[]; subscribe: readonly string[] };
+export type BusPermissions = { publish: readonly string[]; subscribe: readonly string[] };
 
 /** Replies to a user arrive under this prefix, and the user cannot subscribe to any other inbox. */
 export function inboxPrefix(user: BusUser): string {
@@ -148,7 +153,7 @@ export function inboxPrefix(user: BusUser): string {
 }
 
 /** The prefixes that a service may reply to: the inboxes of its callers, and of the two users that monitor services. */
-export function replyPrefixes(server: BusUser): readonly string[] {
+export function listReplyPrefixes(server: BusUser): readonly string[] {
   const callers = new Set(
     ENDPOINTS.filter((endpoint) => endpoint.server === server).flatMap((endpoint) => endpoint.callers),
   );
@@ -255,23 +260,23 @@ const EXTRA_PUBLISH_SUBJECTS: Readonly<Record<BusUser, readonly string[]>> = {
       `$JS.API.STREAM.UPDATE.${stream}`,
     ]),
     ...POSSIBLE_STREAMS.map(streamInfoSubject),
-    ...POSSIBLE_CONSUMERS.flatMap(provisionerRights),
+    ...POSSIBLE_CONSUMERS.flatMap(listProvisionerPermissions),
     `$JS.API.CONSUMER.DELETE.${AUDIT_STREAM}.${auditCopyConsumer.durable}`,
     // The provisioner writes an audit record of the messages that a removed reader will never receive.
     auditSubject('provisioner'),
   ],
 };
 
-export function busRights(user: BusUser): BusRights {
+export function getBusPermissions(user: BusUser): BusPermissions {
   const calledSubjects = ENDPOINTS.filter((endpoint) => endpoint.callers.includes(user)).map(
     (endpoint) => endpoint.subject,
   );
   const servedSubjects = ENDPOINTS.filter((endpoint) => endpoint.server === user).map(
     (endpoint) => `${endpoint.subject} ${user}`,
   );
-  const replies = replyPrefixes(user).map((prefix) => `${prefix}>`);
+  const replies = listReplyPrefixes(user).map((prefix) => `${prefix}>`);
   const consumerSubjects = POSSIBLE_CONSUMERS.filter((consumer) => consumer.user === user).flatMap(
-    readerRights,
+    listReaderPermissions,
   );
   const isService = SERVICES.has(user);
   return {
@@ -291,6 +296,6 @@ export function busRights(user: BusUser): BusRights {
   };
 }
 
-export function allBusRights(): ReadonlyMap<BusUser, BusRights> {
-  return new Map(BUS_USERS.map((user) => [user, busRights(user)]));
+export function getAllBusPermissions(): ReadonlyMap<BusUser, BusPermissions> {
+  return new Map(BUS_USERS.map((user) => [user, getBusPermissions(user)]));
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { canonicalText } from '@colonnade/value';
+import { stringifyCanonical } from '@colonnade/value';
 import { z } from 'zod';
 import { OPERATIONS } from '../http/index.generated.ts';
 import { decode, encodeText, int } from './codec.ts';
-import { tolerant } from './tolerant.ts';
+import { toTolerantSchema } from './tolerant.ts';
 
 const zNode = z.strictObject({
   op: z.enum(['create']),
@@ -16,20 +16,23 @@ const zNode = z.strictObject({
 
 test('unknown fields and values pass at any depth, and are written back unchanged', () => {
   const node = { op: 'move', count: 2n, children: [], later: [1n] };
-  const text = canonicalText({ op: 'create', children: [{ kind: 'node', node, later: true }] });
+  const text = stringifyCanonical({ op: 'create', children: [{ kind: 'node', node, later: true }] });
   assert.throws(() => decode(zNode, text), { code: 'bad_request' });
-  const decoded = decode(tolerant(zNode), text);
+  const decoded = decode(toTolerantSchema(zNode), text);
   assert.equal(decoded.children[0]?.node.count, 2);
-  assert.equal(encodeText(tolerant(zNode), decoded), text);
+  assert.equal(encodeText(toTolerantSchema(zNode), decoded), text);
 });
 
 test('known fields are still checked', () => {
-  assert.throws(() => decode(tolerant(zNode), '{"op":"create","children":7}'), { field: 'children' });
+  assert.throws(() => decode(toTolerantSchema(zNode), '{"op":"create","children":7}'), { field: 'children' });
 });
 
 test('no response schema retains a closed object or enumeration', () => {
   for (const { name, answer } of OPERATIONS) {
-    const schema = z.toJSONSchema(tolerant(answer as z.ZodType), { io: 'input', unrepresentable: 'any' });
+    const schema = z.toJSONSchema(toTolerantSchema(answer as z.ZodType), {
+      io: 'input',
+      unrepresentable: 'any',
+    });
     assert.doesNotMatch(JSON.stringify(schema), /"additionalProperties":false|"enum":/u, name);
   }
 });

@@ -6,7 +6,7 @@ const TOLERANT_SCHEMAS = new WeakMap<z.ZodType, z.ZodType>();
  * A copy of a response schema that also accepts what a later release may send: at any depth, objects keep their unknown
  * fields and enumerations accept any string. Servers use the strict original, so that they never leak a field.
  */
-export function tolerant<S extends z.ZodType>(schema: S): S {
+export function toTolerantSchema<S extends z.ZodType>(schema: S): S {
   const loosened = TOLERANT_SCHEMAS.get(schema) ?? loosen(schema);
   TOLERANT_SCHEMAS.set(schema, loosened);
   return loosened as S;
@@ -14,7 +14,7 @@ export function tolerant<S extends z.ZodType>(schema: S): S {
 
 function loosen(schema: z.ZodType): z.ZodType {
   const copy = (changes: object) => schema.clone(z.core.util.mergeDefs(schema.def, changes));
-  const loosenChild = (part: z.core.SomeType) => tolerant(part as z.ZodType);
+  const loosenChild = (part: z.core.SomeType) => toTolerantSchema(part as z.ZodType);
   if (schema instanceof z.ZodEnum) return z.string();
   if (schema instanceof z.ZodArray) return copy({ element: loosenChild(schema.element) });
   if (schema instanceof z.ZodRecord)

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { zCloudEventPublish, zEventPublish, zEventPublished } from '../http/services.ts';
-import { jsonSchemaOf, schemaRef } from '../json-schema.ts';
+import { schemaRef, toJsonSchema } from '../json-schema.ts';
 import {
   BINARY_MODE_HEADERS,
   CLOUD_EVENT_MEDIA_TYPES,
@@ -77,14 +77,14 @@ const channels = {
     description: "The publisher's reply subject.",
     ...onExchange,
     messages: {
-      stored: { payload: jsonSchemaOf(zStoredReply) },
-      refused: { payload: jsonSchemaOf(zRefusedReply) },
+      stored: { payload: toJsonSchema(zStoredReply) },
+      refused: { payload: toJsonSchema(zRefusedReply) },
     },
   },
   'inbox-pull': {
     address: '$JS.API.CONSUMER.MSG.NEXT.INBOX_{service}.{service}',
     ...perService,
-    messages: { pull: { payload: jsonSchemaOf(zPull) } },
+    messages: { pull: { payload: toJsonSchema(zPull) } },
   },
   inbox: {
     address: 'colonnade.inbox.v1.{service}.event',
@@ -144,8 +144,8 @@ const operations = {
 
 const schemas = {
   Event: DELIVERED_EVENT,
-  EventPublish: jsonSchemaOf(zEventPublish),
-  CloudEvent: jsonSchemaOf(zCloudEventPublish),
+  EventPublish: toJsonSchema(zEventPublish),
+  CloudEvent: toJsonSchema(zCloudEventPublish),
 };
 
 export const EXCHANGE_API = { servers, channels, operations, schemas };

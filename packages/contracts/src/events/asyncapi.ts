@@ -8,7 +8,7 @@ import {
   zAuditEventList,
 } from '../audit/audit.ts';
 import { ENDPOINTS } from '../bus/permissions.ts';
-import { jsonSchemaOf } from '../json-schema.ts';
+import { toJsonSchema } from '../json-schema.ts';
 import { EXCHANGE_API } from './asyncapi-exchange.ts';
 import { type AnyEventType, EVENT_DATA } from './data.ts';
 import { zDeadLetter } from './dead-letters.ts';
@@ -86,5 +86,5 @@ function buildChannel(address: string, messages: Json): Json {
 }
 
 function buildMessage(schema: z.ZodType): Json {
-  return { payload: jsonSchemaOf(schema) };
+  return { payload: toJsonSchema(schema) };
 }

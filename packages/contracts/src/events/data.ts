@@ -6,14 +6,14 @@ import { zTgtType } from '../names.ts';
 
 const zStrings = z.array(z.string());
 
-export const zPillarEventPlace = z.object({
+export const zPillarEventLocation = z.object({
   tgt_type: zTgtType,
   tgt_id: z.string(),
   pillarenv: z.string(),
   name: z.string(),
 });
-const zPillar = z.object({ pid: z.string(), ...zPillarEventPlace.shape, is_secret: z.boolean() });
-const zRelocatedPillar = zPillar.extend({ from: zPillarEventPlace });
+const zPillar = z.object({ pid: z.string(), ...zPillarEventLocation.shape, is_secret: z.boolean() });
+const zRelocatedPillar = zPillar.extend({ from: zPillarEventLocation });
 
 const zCollection = z.object({
   id: z.string(),

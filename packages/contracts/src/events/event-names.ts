@@ -4,7 +4,7 @@
 export type EventName = { service: string | undefined; type: string };
 
 /** The name of the event that is stored under this subject of EVENTS or EVENTS_EXTERNAL. */
-export function eventNameOf(subject: string): EventName {
+export function parseEventSubject(subject: string): EventName {
   const [, area, , ...tokens] = subject.split('.');
   const service = area === 'events' ? undefined : tokens.shift();
   return { service, type: tokens.join('.') };

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { zValue } from '../bus/codec.ts';
-import { subjectOf } from '../bus/endpoints.ts';
+import { buildSubject } from '../bus/endpoints.ts';
 import {
   type AnyEventType,
   ESTATE_EVENTS,
@@ -12,7 +12,7 @@ import {
 } from './data.ts';
 
 export const EVENTS_STREAM = 'EVENTS';
-export const EVENTS_SUBJECTS = subjectOf('events', '>');
+export const EVENTS_SUBJECTS = buildSubject('events', '>');
 
 export type EventType = keyof typeof ESTATE_EVENTS;
 type GenerationEventType = keyof typeof GENERATION_EVENTS;
@@ -29,7 +29,7 @@ export const KEYS_SOURCE = 'urn:colonnade:keys';
 
 /** `colonnade.events.v1.pillar.created` */
 export function eventSubject(type: AnyEventType): string {
-  return subjectOf('events', type);
+  return buildSubject('events', type);
 }
 
 /**
@@ -59,8 +59,8 @@ export const ESTATE_SOURCE = 'urn:colonnade:estate';
  * Returns the subject that an event of this type belongs on. NATS permissions only restrict subjects, so readers must
  * check that an event's type matches its subject.
  */
-export function subjectOfEvent({ type }: Pick<CloudEvent, 'type'>): string {
-  return subjectOf('events', type.replace(/^colonnade\.(.+)\.v\d+$/u, '$1'));
+export function getExpectedEventSubject({ type }: Pick<CloudEvent, 'type'>): string {
+  return buildSubject('events', type.replace(/^colonnade\.(.+)\.v\d+$/u, '$1'));
 }
 
 /** CloudEvents `type`: `colonnade.pillar.created.v1` */
@@ -69,7 +69,7 @@ export function cloudEventType(type: AnyEventType): string {
 }
 
 /** An event that a service publishes about itself. */
-export type OwnEvent<Type extends AnyEventType> = Pick<
+export type SystemEvent<Type extends AnyEventType> = Pick<
   CloudEvent,
   'id' | 'source' | 'subject' | 'incarnation'
 > & {
@@ -83,11 +83,11 @@ export type OwnEvent<Type extends AnyEventType> = Pick<
  * Builds an event that does not come from the estate. Its clock is 0, because it is not ordered with the estate's
  * changes.
  */
-export function buildOwnEvent<Type extends AnyEventType>({
+export function buildSystemEvent<Type extends AnyEventType>({
   time = new Date().toISOString(),
   type,
   ...event
-}: OwnEvent<Type>): CloudEvent {
+}: SystemEvent<Type>): CloudEvent {
   return {
     specversion: '1.0',
     datacontenttype: 'application/json',

@@ -1,7 +1,13 @@
-import { jsonOfParts, keepJson, partsOfJson, type Value, type ValueObject } from '@colonnade/value';
+import {
+  attachRawJson,
+  joinJsonMembers,
+  splitJsonMembers,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
 import { z } from 'zod';
 import { parseMessage, zValue } from '../bus/codec.ts';
-import { subjectOf } from '../bus/endpoints.ts';
+import { buildSubject } from '../bus/endpoints.ts';
 import { zCloudEvent } from './events.ts';
 
 /**
@@ -9,11 +15,11 @@ import { zCloudEvent } from './events.ts';
  */
 export const SERVICE_EVENTS_STREAM = 'EVENTS_EXTERNAL';
 const AREA = 'events-external';
-export const SERVICE_EVENTS_SUBJECTS = subjectOf(AREA, '>');
+export const SERVICE_EVENTS_SUBJECTS = buildSubject(AREA, '>');
 
 /** Holds each service's most recent events that were rejected or whose hooks failed, with the reason. */
 export const EVENTS_DEAD_STREAM = 'EVENTS_DEAD';
-export const EVENTS_DEAD_SUBJECTS = subjectOf('events-dead', '>');
+export const EVENTS_DEAD_SUBJECTS = buildSubject('events-dead', '>');
 
 const TYPE_PATTERN = /^[A-Za-z][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*$/u;
 
@@ -29,12 +35,12 @@ export const zServiceEventType = z
 
 /** `colonnade.events-external.v1.shop.order.placed` */
 export function serviceEventSubject(service: string, type: string): string {
-  return subjectOf(AREA, `${service}.${type}`);
+  return buildSubject(AREA, `${service}.${type}`);
 }
 
 /** `colonnade.events-dead.v1.shop` */
 export function eventsDeadSubject(service: string): string {
-  return subjectOf('events-dead', service);
+  return buildSubject('events-dead', service);
 }
 
 /** The CloudEvents `source` of a service's events. Together with the event's ID, it determines `Nats-Msg-Id`. */
@@ -43,7 +49,7 @@ export function serviceSource(service: string): string {
 }
 
 /** Returns the service that a source belongs to, or undefined for Colonnade's own events. */
-export function serviceOfSource(source: string): string | undefined {
+export function parseServiceSource(source: string): string | undefined {
   return /^urn:colonnade:service:([^#]+)/u.exec(source)?.[1];
 }
 
@@ -85,7 +91,7 @@ export const UNSET_ATTRIBUTE = 'colonnadeunset';
 
 /**
  * Converts a stored event into a valid CloudEvent for readers, with no empty subject and only one kind of data.
- * `orderedText` writes its numbers as they were sent. Returns undefined if the payload is not an event.
+ * `stringifyOrdered` writes its numbers as they were sent. Returns undefined if the payload is not an event.
  */
 export function readStoredEvent(payload: Uint8Array): ValueObject | undefined {
   try {
@@ -94,12 +100,12 @@ export function readStoredEvent(payload: Uint8Array): ValueObject | undefined {
     const unset = [UNSET_ATTRIBUTE, ...String(stored[UNSET_ATTRIBUTE] ?? '').split(' ')];
     if (!stored.subject) unset.push('subject');
     if ('data_base64' in stored) unset.push('data');
-    const members = partsOfJson(new TextDecoder().decode(payload));
+    const members = splitJsonMembers(new TextDecoder().decode(payload));
     for (const name of unset) {
       members.delete(name);
       delete stored[name];
     }
-    return keepJson(stored, jsonOfParts(members));
+    return attachRawJson(stored, joinJsonMembers(members));
   } catch {
     return undefined;
   }

@@ -16,18 +16,22 @@ export function readTraceContext(carrier: Readonly<Record<string, unknown>>): Tr
   return { traceparent: `00${ids}`, ...(hasState && { tracestate }) };
 }
 
-export function traceOfHeaders(headers: { get(name: string): string } | undefined): TraceContext | undefined {
+export function readTraceFromHeaders(
+  headers: { get(name: string): string } | undefined,
+): TraceContext | undefined {
   const traceparent = headers?.get('traceparent');
   return traceparent ? readTraceContext({ traceparent, tracestate: headers?.get('tracestate') }) : undefined;
 }
 
 /** Reads the context that a parent process, such as hook-runner or a CI job, passes in the environment. */
-export function traceOfEnv(env: Readonly<Record<string, string | undefined>>): TraceContext | undefined {
+export function readTraceFromEnv(
+  env: Readonly<Record<string, string | undefined>>,
+): TraceContext | undefined {
   return readTraceContext({ traceparent: env.TRACEPARENT, tracestate: env.TRACESTATE });
 }
 
 /** Reads the context of a CloudEvent in JSON, which is parsed only if it may have one. */
-export function traceOfEvent(json: string | Uint8Array): TraceContext | undefined {
+export function readTraceFromEvent(json: string | Uint8Array): TraceContext | undefined {
   const text = typeof json === 'string' ? json : new TextDecoder().decode(json);
   return text.includes('"traceparent"') ? readTraceContext(JSON.parse(text)) : undefined;
 }

@@ -1,7 +1,7 @@
 import type { HealthProblem } from '../http/overview.ts';
 
 /** The sources that the checks read, and their names in messages. */
-export const EVIDENCE = {
+export const EVIDENCE_SOURCES = {
   nats: 'NATS',
   vitals: "the services' own reports",
   streams: "NATS's streams",
@@ -10,12 +10,12 @@ export const EVIDENCE = {
   'hook-runner': 'hook-runner',
   'tls-rotator': 'tls-rotator',
 } as const;
-export type Evidence = keyof typeof EVIDENCE;
+export type EvidenceSource = keyof typeof EVIDENCE_SOURCES;
 
 export type HealthCheck = {
   kind: HealthProblem['kind'];
   /** While any of this is missing, `health` says that the check's result is unknown. */
-  needs: readonly Evidence[];
+  needs: readonly EvidenceSource[];
   /** The thresholds. A name's ending gives its unit: `Ms`, `Bytes`, `Share` (from 0 to 1), or else a count. */
   limits?: Readonly<Record<string, number>>;
   /**
@@ -463,13 +463,13 @@ export const HEALTH_CHECKS = {
 export type HealthCheckName = keyof typeof HEALTH_CHECKS;
 
 /** The advice that `health`, `status` and `doctor` give when NATS cannot store messages. */
-export const RESTART_NATS =
+export const RESTART_NATS_ADVICE =
   'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
 
 export const REPLACE_CA_PAGE = 'docs/operate/routine.md#replace-the-ca';
 
 /** Returns advice on enlarging a stream, for each kind of installation. */
-export function adviseMoreSpace(stream: 'events' | 'service_events' | 'audit'): string {
+export function getStreamCapacityAdvice(stream: 'events' | 'service_events' | 'audit'): string {
   const setting = `${stream.toUpperCase()}_MAX_MIB for "colonnade start" or "node lib/provision.cjs streams"`;
   return `For more space, raise ${setting}, or streams.${stream}_mib in colonnade.yaml.`;
 }

@@ -1,10 +1,16 @@
 import type { HealthProblem } from '../http/overview.ts';
 import type { Permission } from '../http/roles.ts';
-import { EVIDENCE, type Evidence, HEALTH_CHECKS, type HealthCheck, type HealthCheckName } from './checks.ts';
+import {
+  EVIDENCE_SOURCES,
+  type EvidenceSource,
+  HEALTH_CHECKS,
+  type HealthCheck,
+  type HealthCheckName,
+} from './checks.ts';
 import type { PartName } from './parts.ts';
 
 /** The result of one check on one subject. Both the report and the metrics are built from findings. */
-export type Finding<Name = HealthCheckName> = {
+export type HealthFinding<Name = HealthCheckName> = {
   check: Name;
   /** The component that it concerns, if there is only one. */
   part?: PartName | undefined;
@@ -22,20 +28,20 @@ export type Finding<Name = HealthCheckName> = {
   /** The warning was released as a problem, so alerts still read its series of `health_problem`. */
   wasProblem?: boolean;
   /** The evidence that is missing because of this problem. */
-  lacks?: readonly Evidence[];
+  lacks?: readonly EvidenceSource[];
   /** A check that says the same in more detail. While that check reports a problem, only the metrics show this one. */
   repeats?: HealthCheckName;
 };
 
-export const describeFill = (usedShare: number): string => `${Math.floor(100 * usedShare)} % full`;
+export const describeUsage = (usedShare: number): string => `${Math.floor(100 * usedShare)} % full`;
 
 /** Builds the finding for a component that did not respond. */
-export function unanswering(
+export function buildUnresponsiveFinding(
   about: string,
   title: string,
   detail: string,
-  missingEvidence: readonly Evidence[] = [],
-): Finding {
+  missingEvidence: readonly EvidenceSource[] = [],
+): HealthFinding {
   return { check: 'service', about, problem: { urgency: 'now', title, detail }, lacks: missingEvidence };
 }
 
@@ -43,46 +49,52 @@ export function unanswering(
  * Builds the finding for something that could not be read, when no other problem says so.
  * @param about completes "health cannot read"
  */
-export function unknownState(
+export function buildUnknownFinding(
   about: string,
   detail: string,
-  missingEvidence: readonly Evidence[] = [],
-): Finding {
+  missingEvidence: readonly EvidenceSource[] = [],
+): HealthFinding {
   const problem = { urgency: 'soon', title: `Unknown: health cannot read ${about}`, detail } as const;
   return { check: 'unknown', part: undefined, about, problem, lacks: missingEvidence };
 }
 
 /** Turns a released problem into a warning. */
-export function demote({ problem, ...finding }: Finding): Finding {
-  return problem ? { ...finding, warning: describeProblem(problem), wasProblem: true } : finding;
+export function demoteToWarning({ problem, ...finding }: HealthFinding): HealthFinding {
+  return problem ? { ...finding, warning: describeHealthProblem(problem), wasProblem: true } : finding;
 }
 
 /** Adds a finding for each piece of missing evidence that no problem accounts for yet. */
-export function withUnknowns(findings: Finding<string>[], missing: readonly Evidence[]): Finding<string>[] {
+export function addUnknownFindings(
+  findings: HealthFinding<string>[],
+  missing: readonly EvidenceSource[],
+): HealthFinding<string>[] {
   const explained = new Set(findings.flatMap(({ problem, lacks = [] }) => (problem ? lacks : [])));
   const advice = 'If this continues for more than a few seconds, run "colonnade status".';
   const unexplained = missing.filter((source) => !explained.has(source));
-  return [...findings, ...unexplained.map((source) => unknownState(EVIDENCE[source], advice, [source]))];
+  return [
+    ...findings,
+    ...unexplained.map((source) => buildUnknownFinding(EVIDENCE_SOURCES[source], advice, [source])),
+  ];
 }
 
 /** A check that only warns is not in the table. */
-export const kindOfCheck = (check: string): HealthCheck['kind'] =>
+export const getCheckKind = (check: string): HealthCheck['kind'] =>
   HEALTH_CHECKS[check as HealthCheckName]?.kind ?? 'service';
 
 /** Lists the findings' problems, urgent ones first. Each names the checks whose results it makes unknown. */
-export function listProblems(findings: readonly Finding<string>[]): HealthProblem[] {
+export function listHealthProblems(findings: readonly HealthFinding<string>[]): HealthProblem[] {
   const problems = findings.flatMap(({ check, problem, lacks = [] }): HealthProblem[] => {
     if (problem === undefined) return [];
     const unknown = Object.entries<HealthCheck>(HEALTH_CHECKS)
       .filter(([, { needs }]) => needs.some((source) => lacks.includes(source)))
       .map(([name]) => name);
-    return [{ kind: kindOfCheck(check), check, ...problem, ...(unknown.length > 0 && { unknown }) }];
+    return [{ kind: getCheckKind(check), check, ...problem, ...(unknown.length > 0 && { unknown }) }];
   });
   return problems.sort((a, b) => a.urgency.localeCompare(b.urgency));
 }
 
 /** Formats a problem as one line. */
-export function describeProblem({
+export function describeHealthProblem({
   title,
   detail,
   unknown,
@@ -97,7 +109,7 @@ export type ExpiryStages = { warnAtMs: number; urgentAtMs: number };
  * Returns the time at which a certificate has `leftMs` or `leftShare` of its lifetime left, whichever is less. Issuers
  * renew with a third of the lifetime left, so a smaller share is never reached by a certificate that renews on schedule.
  */
-export function nearsEndAt(
+export function computeExpiryThreshold(
   expiresAtMs: number,
   lifetimeMs: number | undefined,
   { leftMs, leftShare }: { leftMs: number; leftShare: number },

@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { subjectOf } from '../bus/endpoints.ts';
+import { buildSubject } from '../bus/endpoints.ts';
 
 /** The recipient of a question. Each answer goes to the ID of the process that asked. */
 export const ALL_PEERS = 'all';
 
 /** Each service may publish only under its own name, so none can vouch for a process of another. */
 export function peerSubject(service: string, recipient: string): string {
-  return subjectOf('fitness', `${service}.${recipient}`);
+  return buildSubject('fitness', `${service}.${recipient}`);
 }
 
 /** A question or an answer about clocks and fitness. Unknown fields are ignored, so that later releases can add some. */

@@ -24,7 +24,7 @@ export type FlowRule = 'failing' | 'waiting' | 'dropping';
 const HOUR_MS = 3_600_000;
 const SEE_LOG = 'The log has the details.';
 
-export const REPLACE_MASTER_TOKEN =
+export const REPLACE_MASTER_TOKEN_ADVICE =
   'Run "colonnade master token create MASTER --save DIR", and replace the token file on the master.';
 
 /** Everything that moves through Colonnade and can fail, wait or be dropped on the way. */
@@ -34,7 +34,7 @@ export const FLOWS = {
     what: 'Merges for the master @',
     item: 'request',
     advice: 'Its minions are not getting their pillars. Check the log of pillar-merger.',
-    remedies: [[/\(unauthorized\)/u, REPLACE_MASTER_TOKEN]],
+    remedies: [[/\(unauthorized\)/u, REPLACE_MASTER_TOKEN_ADVICE]],
     urgent: ['failing'],
   },
   outcomes: {

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { zMasterStatus, zStatusReply } from '../bridge/status.ts';
 import { int, writeJson } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
 
 /** Whether a minion has its current pillar. The first state that matches applies. */
@@ -12,8 +12,8 @@ export type MinionStateName = (typeof MINION_STATES)[number];
  * Why a request failed. `data`: a value can't be resolved, decrypted or sent. `refusal`: it was denied or invalid.
  * `passing`: an outage, or data that has changed since, so the next request may well succeed.
  */
-export const MINION_FAULTS = ['data', 'refusal', 'passing'] as const;
-export type MinionFault = (typeof MINION_FAULTS)[number];
+export const MINION_FAILURE_KINDS = ['data', 'refusal', 'passing'] as const;
+export type MinionFailureKind = (typeof MINION_FAILURE_KINDS)[number];
 
 /** Callers must not be able to fill the store. */
 const zText = z.string().max(512);
@@ -29,13 +29,13 @@ const requestFields = {
 /** How a minion's request ended. `generation` is set if the pillar came from one. */
 const zMinionOutcome = z.union([
   z.object({ ...requestFields, clock: int(), generation: zText.optional() }),
-  z.object({ ...requestFields, fault: z.enum(MINION_FAULTS), code: zText, reason: zText }),
+  z.object({ ...requestFields, fault: z.enum(MINION_FAILURE_KINDS), code: zText, reason: zText }),
 ]);
 export type MinionOutcome = z.infer<typeof zMinionOutcome>;
 
 /** Reports the newest outcome of some minions, and when masters last got a pillar. Idempotent. */
-export const estateNoteOutcomes = defineEndpoint({
-  subject: subjectOf('estate', 'note-outcomes'),
+export const estateRecordOutcomes = defineEndpoint({
+  subject: buildSubject('estate', 'note-outcomes'),
   server: 'pillar-api',
   callers: ['pillar-merger'],
   wire: { writeRequest: writeJson },
@@ -60,8 +60,8 @@ const zMinionVerdict = z.object({
 export type MinionVerdict = z.infer<typeof zMinionVerdict>;
 
 /** Reports some of a generation's minions, before the generation ends. Idempotent. */
-export const estateNoteVerdicts = defineEndpoint({
-  subject: subjectOf('estate', 'note-verdicts'),
+export const estateRecordVerdicts = defineEndpoint({
+  subject: buildSubject('estate', 'note-verdicts'),
   server: 'pillar-api',
   callers: ['hook-runner'],
   request: z.object({

@@ -19,7 +19,7 @@ const PART_NAMES = [
 export type PartName = (typeof PART_NAMES)[number];
 
 /** One of the six services, or something that they work with. */
-export const zPart = z.strictObject({
+export const zHealthPart = z.strictObject({
   name: z.enum(PART_NAMES),
   /**
    * `working` requires evidence, and a part without any is `unknown`. `warning` and `failing` follow the urgency of its
@@ -36,4 +36,4 @@ export const zPart = z.strictObject({
    */
   count: int({ min: 0 }).optional(),
 });
-export type Part = z.infer<typeof zPart>;
+export type HealthPart = z.infer<typeof zHealthPart>;

@@ -10,8 +10,12 @@ export const VITALS_SUBJECT = '$SRV.VITALS';
 const zAmount = int({ min: 0 });
 
 /** A server of MongoDB, Redis or Sentinel. `fault` completes a sentence about it, and is null if it works. */
-export const zMember = z.object({ kind: z.string(), address: z.string(), fault: z.string().nullable() });
-export type Member = z.infer<typeof zMember>;
+export const zClusterMember = z.object({
+  kind: z.string(),
+  address: z.string(),
+  fault: z.string().nullable(),
+});
+export type ClusterMember = z.infer<typeof zClusterMember>;
 
 /** The last time that Redis refused a master's user. Anyone can cause `password`, but `permission` takes a login. */
 const zRedisRefusal = z.object({
@@ -63,7 +67,7 @@ export const zVitals = z.object({
   /** The failing checks of a process that is not ready, and how long each has been failing. */
   unready: z.array(z.object({ check: z.string(), reason: z.string(), for_ms: zAmount })).optional(),
   /** Sent by pillar-api for MongoDB, and by pillar-merger for Redis and the Sentinels. */
-  members: z.array(zMember.extend({ role: z.string().optional() })).optional(),
+  members: z.array(zClusterMember.extend({ role: z.string().optional() })).optional(),
   /** Sent only by pillar-api, after 0.5.0: what its last pass over all generated values found, and how long ago. */
   generated: z
     .object({
@@ -131,4 +135,4 @@ export const zVitals = z.object({
 export type Vitals = z.infer<typeof zVitals>;
 
 /** The vitals that each service supplies itself. The bus adds the rest. */
-export type OwnVitals = Partial<Omit<Vitals, 'service' | 'host' | 'clock_ms' | 'unanswered' | 'flows'>>;
+export type ServiceVitals = Partial<Omit<Vitals, 'service' | 'host' | 'clock_ms' | 'unanswered' | 'flows'>>;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { secretField } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 
@@ -39,7 +39,7 @@ export type HookRun = z.infer<typeof zHookRun>;
  * runs the hooks again, since the conditions they check may have changed. Errors: `unavailable` (there is no leader).
  */
 export const hooksRun = defineEndpoint({
-  subject: subjectOf('hooks', 'run'),
+  subject: buildSubject('hooks', 'run'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({
@@ -59,7 +59,7 @@ export const hooksRun = defineEndpoint({
 
 /** Asks for a generation of policies, either for the minions that may have changed or for all of them. */
 export const hooksGenerate = defineEndpoint({
-  subject: subjectOf('hooks', 'generate'),
+  subject: buildSubject('hooks', 'generate'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({ all: z.boolean() }),
@@ -71,7 +71,7 @@ export const hooksGenerate = defineEndpoint({
  * its own copy of the event, or fails with `not_found`.
  */
 export const hooksRetry = defineEndpoint({
-  subject: subjectOf('hooks', 'retry'),
+  subject: buildSubject('hooks', 'retry'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({
@@ -93,5 +93,5 @@ export const HOOK_LEASE_SUBJECT = `${HOOK_HISTORY_PREFIX}.lease.0`;
 
 /** The subject on which one hook-runner hears from the others, if standbys run hooks. */
 export function hookRunnerSubject(address: string): string {
-  return subjectOf('hooks', `runner.${address}`);
+  return buildSubject('hooks', `runner.${address}`);
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
-import { pageOf, secretField, zTime, zTimeId } from '../http/common.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
+import { pageSchema, secretField, zTime, zTimeId } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zHookResult } from './hooks.ts';
@@ -41,10 +41,10 @@ export const zHookFolder = z.strictObject({
   fault: z.string().optional(),
 });
 export type HookFolder = z.infer<typeof zHookFolder>;
-export const zHookFolderPage = pageOf(zHookFolder);
+export const zHookFolderPage = pageSchema(zHookFolder);
 
 export const hooksList = defineEndpoint({
-  subject: subjectOf('hooks', 'list'),
+  subject: buildSubject('hooks', 'list'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({ event: zHookEventName.optional() }),
@@ -90,7 +90,7 @@ export const zManualRunResult = z.strictObject({
  * Errors: bad_request (unknown event, missing or unexpected parameter), unavailable.
  */
 export const hooksTry = defineEndpoint({
-  subject: subjectOf('hooks', 'try'),
+  subject: buildSubject('hooks', 'try'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: zManualRunRequest.extend({ event: zHookEventName, by: z.string().min(1).max(256) }),
@@ -118,7 +118,7 @@ export const zHookRunView = z.strictObject({
   /** Hooks that were skipped because an earlier one stopped the run. */
   not_run: z.array(z.string()),
 });
-export const zHookRunPage = pageOf(zHookRunView);
+export const zHookRunPage = pageSchema(zHookRunView);
 
 /** During an upgrade, an older hook-runner responds without these fields. */
 const zReportedRun = zHookRunView.extend({
@@ -132,7 +132,7 @@ const zReportedRun = zHookRunView.extend({
 });
 
 export const hooksHistory = defineEndpoint({
-  subject: subjectOf('hooks', 'history'),
+  subject: buildSubject('hooks', 'history'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   /** Runs include `event_id` only if `event_ids` is set, because an older pillar-api rejects that field. */
@@ -158,7 +158,7 @@ const generationFields = {
   failed_count: int({ min: 0 }),
 };
 export const zGenerationView = z.strictObject(generationFields);
-export const zGenerationPage = pageOf(zGenerationView);
+export const zGenerationPage = pageSchema(zGenerationView);
 
 /** The most recent changes that triggered a generation, such as `pillar.updated motd at clock 42`. */
 const zCauses = z.array(z.string());
@@ -176,7 +176,7 @@ export const zGenerationProgress = z.strictObject({
 });
 
 export const hooksProgress = defineEndpoint({
-  subject: subjectOf('hooks', 'progress'),
+  subject: buildSubject('hooks', 'progress'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({}),
@@ -203,7 +203,7 @@ export const zGenerationDetail = z.strictObject({
 });
 
 export const hooksGenerations = defineEndpoint({
-  subject: subjectOf('hooks', 'generations'),
+  subject: buildSubject('hooks', 'generations'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject(pageFields),
@@ -213,7 +213,7 @@ export const hooksGenerations = defineEndpoint({
 
 /** Errors: not_found. */
 export const hooksGeneration = defineEndpoint({
-  subject: subjectOf('hooks', 'generation'),
+  subject: buildSubject('hooks', 'generation'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   /** The response includes `causes` and `timing` only if `explained` is set, because pillar-api 0.1 rejects them. */
@@ -252,7 +252,7 @@ export type PolicyDiff = z.infer<typeof zPolicyDiff>;
 
 /** Compares a minion's current policies with its previous ones. Errors: not_found (it has none). */
 export const hooksPolicyDiff = defineEndpoint({
-  subject: subjectOf('hooks', 'policy-diff'),
+  subject: buildSubject('hooks', 'policy-diff'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: z.strictObject({ master: zMasterId, minion_id: zMinionId }),

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { AUTHORITY_RULES, AUTHORITY_STATES, zAuthorityName } from '../kms/authorities.ts';
-import { pageOf, zPageQuery, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, zPageQuery, zTime } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 const zAuthorityView = z.strictObject({
   name: z.string(),
@@ -14,7 +14,7 @@ const zAuthorityView = z.strictObject({
 });
 
 export const AUTHORITY_OPERATIONS = [
-  operation('POST /authorities', {
+  defineOperation('POST /authorities', {
     summary: 'Creates a certificate authority in crypto-kms',
     permission: 'key:write',
     scope: 'estate',
@@ -32,14 +32,14 @@ export const AUTHORITY_OPERATIONS = [
     },
     example: { body: { name: 'internal', hosts: ['salt-east/*.example'], names: ['*.svc.example'] } },
   }),
-  operation('GET /authorities', {
+  defineOperation('GET /authorities', {
     summary: 'Lists the certificate authorities, with their root certificates',
     permission: 'estate:read',
     scope: 'estate',
     query: zPageQuery,
-    answer: pageOf(zAuthorityView),
+    answer: pageSchema(zAuthorityView),
   }),
-  operation('POST /authorities/:name/rotate', {
+  defineOperation('POST /authorities/:name/rotate', {
     summary: "Performs the next of the three steps that replace a certificate authority's root",
     permission: 'key:write',
     scope: 'estate',

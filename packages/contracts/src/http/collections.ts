@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { documentedAs, type JsonSchema, jsonSchemaOf, schemaRef } from '../json-schema.ts';
+import { documentedAs, type JsonSchema, schemaRef, toJsonSchema } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zUserSub } from '../names.ts';
-import { COMPARISONS, type CollectionRule, conditionsOf } from '../pillars/rules.ts';
-import { pageOf, zPageQuery, zWarnings } from './common.ts';
-import { operation } from './operation.ts';
+import { COMPARISONS, type CollectionRule, listRuleConditions } from '../pillars/rules.ts';
+import { pageSchema, zPageQuery, zWarnings } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 /** A collection's display name. Unlike the ID, it has no effect on behavior. */
 export const zCollectionName = z
@@ -63,7 +63,7 @@ export const zCollectionDetail = zCollectionView.extend({
   pillars_more: z.boolean(),
 });
 
-export const zCollectionPage = pageOf(zCollectionView);
+export const zCollectionPage = pageSchema(zCollectionView);
 
 /** The fields that a rule can test: a minion's identity and its inventory. */
 export const RULE_FIELDS = [
@@ -140,16 +140,16 @@ function buildCombinatorSchemas(inner: z.ZodType): z.ZodType[] {
 }
 
 export const zCollectionRule = documentedAs(buildRuleSchema(LIMITS.ruleDepth), schemaRef('Rule')).refine(
-  (rule) => conditionsOf(rule as CollectionRule).length <= LIMITS.ruleConditions,
+  (rule) => listRuleConditions(rule as CollectionRule).length <= LIMITS.ruleConditions,
   `a rule can have at most ${LIMITS.ruleConditions} conditions`,
 ) as z.ZodType<CollectionRule>;
 
 /** Describes rules for the OpenAPI document, where they are recursive so that each level has the same types. */
-export function ruleSchemas(): Record<string, JsonSchema> {
+export function buildRuleJsonSchemas(): Record<string, JsonSchema> {
   return {
     Rule: {
       description: `A membership rule, with at most ${LIMITS.ruleDepth} levels and ${LIMITS.ruleConditions} conditions.`,
-      ...jsonSchemaOf(z.union([...zCondition.options, ...buildCombinatorSchemas(zCollectionRule)])),
+      ...toJsonSchema(z.union([...zCondition.options, ...buildCombinatorSchemas(zCollectionRule)])),
     },
     UnknownRule: { type: 'object', description: 'A membership rule in a form that a later release adds.' },
   };
@@ -178,7 +178,7 @@ const zRulePreview = z.strictObject({
 export type RulePreview = z.infer<typeof zRulePreview>;
 
 export const COLLECTION_OPERATIONS = [
-  operation('POST /collections', {
+  defineOperation('POST /collections', {
     summary: 'Creates a collection',
     permission: 'collection:write',
     scope: 'target',
@@ -195,7 +195,7 @@ export const COLLECTION_OPERATIONS = [
     example: { body: { id: 'web', name: 'Web servers' } },
     moreExamples: [{ body: { id: 'db', name: 'Databases' } }],
   }),
-  operation('GET /collections', {
+  defineOperation('GET /collections', {
     summary: 'Lists collections',
     permission: 'estate:read',
     scope: 'target',
@@ -203,14 +203,14 @@ export const COLLECTION_OPERATIONS = [
     answer: zCollectionPage,
     example: { query: { limit: '100' } },
   }),
-  operation('GET /collections/:id', {
+  defineOperation('GET /collections/:id', {
     summary: 'Shows a collection with its ancestors and the names of its first 500 pillars',
     permission: 'estate:read',
     scope: 'target',
     answer: zCollectionDetail,
     example: { params: { id: 'web' } },
   }),
-  operation('PATCH /collections/:id', {
+  defineOperation('PATCH /collections/:id', {
     summary: 'Renames a collection, or moves it in the tree',
     permission: 'collection:write',
     scope: 'target',
@@ -221,7 +221,7 @@ export const COLLECTION_OPERATIONS = [
     ifMatch: '/collections/:id',
     example: { params: { id: 'web' }, body: { name: 'Web' } },
   }),
-  operation('DELETE /collections/:id', {
+  defineOperation('DELETE /collections/:id', {
     summary: 'Deletes a collection that has no children, members or pillars',
     permission: 'collection:write',
     scope: 'target',
@@ -229,7 +229,7 @@ export const COLLECTION_OPERATIONS = [
     ifMatch: '/collections/:id',
     example: { params: { id: 'web' } },
   }),
-  operation('PUT /collections/:id/rule', {
+  defineOperation('PUT /collections/:id/rule', {
     summary:
       "Sets a collection's membership rule, which adds the minions whose inventory matches. Also requires `minion:write` for the whole estate",
     permission: 'collection:write',
@@ -248,7 +248,7 @@ export const COLLECTION_OPERATIONS = [
       },
     },
   }),
-  operation('POST /collections/:id/rule/preview', {
+  defineOperation('POST /collections/:id/rule/preview', {
     summary:
       'Shows which minions a membership rule matches, and which would join or leave, without saving it',
     permission: 'estate:read',
@@ -260,7 +260,7 @@ export const COLLECTION_OPERATIONS = [
     fields: { rule: 'The rule, as in `PUT /collections/:id/rule`, or `null` for no rule.' },
     example: { params: { id: 'web' }, body: { rule: { field: 'minion_id', op: 'glob', pattern: 'web-*' } } },
   }),
-  operation('DELETE /collections/:id/rule', {
+  defineOperation('DELETE /collections/:id/rule', {
     summary:
       "Removes a collection's membership rule and the members that it added. Also requires `minion:write` for the whole estate",
     permission: 'collection:write',

@@ -46,7 +46,7 @@ export const PROBLEM_MEDIA_TYPE = 'application/problem+json';
 /**
  * The problem document in every error response. `code` is stable, and `field` and `position` are included when known.
  */
-export const zProblem = z.strictObject({
+export const zProblemDocument = z.strictObject({
   type: z.string(),
   title: z.string(),
   status: int({ min: 400, max: 599 }),
@@ -65,7 +65,7 @@ export const zProblem = z.strictObject({
   /** The location of the error in the body. `offset` is in UTF-16 units, and lines and columns start at 1. */
   position: z.strictObject({ offset: int(), line: int(), column: int() }).optional(),
 });
-export type Problem = z.infer<typeof zProblem>;
+export type ProblemDocument = z.infer<typeof zProblemDocument>;
 
 /** A `zTime` that serves as an ID. It has no `format`, because clients must send it back exactly as they got it. */
 export const zTimeId = z
@@ -112,12 +112,12 @@ export const zPageLimitText = documentedAs(
 export const zPageQuery = z.strictObject({ limit: zPageLimitText.optional(), cursor: zCursor.optional() });
 
 /** One page; `next_cursor` is null on the last one. */
-export function pageOf<S extends z.ZodType>(item: S) {
+export function pageSchema<S extends z.ZodType>(item: S) {
   return z.strictObject({ items: z.array(item), next_cursor: zCursor.nullable() });
 }
 
 /** An empty request or response: either no body or `{}`. */
-export const zNothing = z.strictObject({}).optional();
+export const zEmpty = z.strictObject({}).optional();
 
 /** Warnings about something that is allowed but is probably a mistake. Absent if there are none. */
 export const zWarnings = z.array(z.string()).optional();

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zPillarName, zTgtType } from '../names.ts';
-import { pageOf, secretField, zPageQuery } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, secretField, zPageQuery } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 /** The query of the operations that change pillars. */
 export const zForceQuery = z.strictObject({
@@ -21,14 +21,14 @@ const AFFECTED_MINIONS = {
 };
 
 /** A path at which merged pillars violate a schema. `scope` is the schema's scope: `base` or `collection ID`. */
-export const zMisfit = z.strictObject({
+export const zSchemaViolationRow = z.strictObject({
   name: z.string(),
   path: z.string(),
   reason: z.string(),
   scope: z.string(),
   ...AFFECTED_MINIONS,
 });
-export type Misfit = z.output<typeof zMisfit>;
+export type SchemaViolationRow = z.output<typeof zSchemaViolationRow>;
 
 /** The effects of a change on the merged pillars of all minions. */
 export const zEffects = z.strictObject({
@@ -47,7 +47,7 @@ export const zEffects = z.strictObject({
   /** The references that the change breaks. Affected minions get an error instead of their pillar. */
   broken: z.array(z.strictObject({ path: z.string(), reason: z.string(), ...AFFECTED_MINIONS })),
   /** The schema violations that the change introduces. Omitted if there are none. */
-  misfits: z.array(zMisfit).optional(),
+  misfits: z.array(zSchemaViolationRow).optional(),
   /** Whether some rows were omitted. The counts are still complete. */
   more: z.boolean(),
 });
@@ -130,12 +130,12 @@ export const zReferrer = z.strictObject({
 export type Referrer = z.output<typeof zReferrer>;
 
 export const REFERENCE_OPERATIONS = [
-  operation('GET /references', {
+  defineOperation('GET /references', {
     summary: 'Lists the pillars that refer to a name',
     permission: 'estate:read',
     scope: 'target',
     query: zPageQuery.extend({ name: zPillarName }),
-    answer: pageOf(zReferrer),
+    answer: pageSchema(zReferrer),
     fields: { name: 'Name of the referenced pillar.' },
     example: { query: { name: 'motd' } },
   }),

@@ -2,12 +2,12 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName } from '../names.ts';
-import { zMoved } from '../pillars/moved.ts';
+import { zMovedEntries } from '../pillars/moved.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
-import { zEffects, zMisfit, zPlanOutcome } from './effects.ts';
+import { zEffects, zPlanOutcome, zSchemaViolationRow } from './effects.ts';
 import { zFileScope } from './file-scope.ts';
 import { BULK_MEDIA_TYPES } from './import.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
 import { zSchemaRequirements } from './schemas.ts';
 
@@ -17,7 +17,7 @@ const zCommit = z.string().regex(/^(?:[0-9a-f]{40}|[0-9a-f]{64})$/u, 'must be a 
 export const DEFAULT_MAX_DELETIONS = 20;
 
 /** The first record of a pull, and of a plan. */
-export const zFilesHead = z.strictObject({
+export const zFilesHeader = z.strictObject({
   kind: z.literal('head'),
   /** The number of records that follow, so that a truncated stream is not mistaken for deletions. */
   records: int({ max: LIMITS.importRecords }),
@@ -35,15 +35,15 @@ export const zFilesHead = z.strictObject({
   /** The paths of generated values that may be dropped or regenerated. */
   drop_generated: z.array(z.string()).optional(),
   /** Renamed or moved collections, pillars and secret fields. Releases before 0.4.0 reject this. */
-  moved: zMoved.optional(),
+  moved: zMovedEntries.optional(),
 });
-export type FilesHead = z.output<typeof zFilesHead>;
+export type FilesHeader = z.output<typeof zFilesHeader>;
 
 /** A record from the estate's files. Unlike in an import, anything that a record omits is treated as nonexistent. */
 export const zFileRecord = z.discriminatedUnion(
   'kind',
   [
-    zFilesHead,
+    zFilesHeader,
     z.strictObject({
       kind: z.literal('collection'),
       id: zCollectionId,
@@ -72,7 +72,7 @@ export const zFileRecord = z.discriminatedUnion(
   ],
   'must be "head", "collection", "minion", "pillar" or "schema"',
 );
-export type FileRecord = Exclude<z.output<typeof zFileRecord>, FilesHead>;
+export type FileRecord = Exclude<z.output<typeof zFileRecord>, FilesHeader>;
 
 export const PLAN_PROBLEMS = [
   'invalid',
@@ -138,7 +138,7 @@ export const zPlan = z.strictObject({
   effects: zEffects.optional(),
   outcome: zPlanOutcome.optional(),
   /** With `check=true`: the existing schema violations in these scopes. */
-  misfits: z.array(zMisfit).optional(),
+  misfits: z.array(zSchemaViolationRow).optional(),
 });
 export type Plan = z.output<typeof zPlan>;
 
@@ -148,7 +148,7 @@ const accepts = [BULK_MEDIA_TYPES.json];
 const ACCESS_NOTE = 'for the whole estate, or a CI job that the repository trusts';
 
 export const ESTATE_FILE_OPERATIONS = [
-  operation('GET /estate-files', {
+  defineOperation('GET /estate-files', {
     summary: `Returns the records for a repository's files, without secrets. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
@@ -168,7 +168,7 @@ export const ESTATE_FILE_OPERATIONS = [
     },
     example: {},
   }),
-  operation('POST /estate-files/plan', {
+  defineOperation('POST /estate-files/plan', {
     summary: `Shows what the files' records would change, including the effects on minions. Requires \`estate:read\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',
@@ -180,7 +180,7 @@ export const ESTATE_FILE_OPERATIONS = [
     answer: zPlan,
     example: { text: { type: BULK_MEDIA_TYPES.json, body: '{"kind":"head","records":0,"seen":0}\n' } },
   }),
-  operation('POST /estate-files/apply', {
+  defineOperation('POST /estate-files/apply', {
     summary: `Atomically updates a repository's scopes to match its files. Requires \`pillar:write\` ${ACCESS_NOTE}`,
     permission: 'self:read',
     scope: 'none',

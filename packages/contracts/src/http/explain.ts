@@ -13,8 +13,8 @@ import {
 } from '../pillars/merger.ts';
 import { zExplainedPolicies } from '../pillars/policies.ts';
 import { secretField, secretIfMarked, zTime, zTimeInput } from './common.ts';
-import { zPast, zTickText } from './history.ts';
-import { operation } from './operation.ts';
+import { zPointInTime, zTickText } from './history.ts';
+import { defineOperation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate } from './pillars.ts';
 
 const zExplainRequest = z.strictObject({
@@ -71,7 +71,7 @@ export type ExplainedField = z.infer<typeof zExplainedField>;
 /**
  * The response to `GET /explain` and `POST /explain/preview`: the merger's explanation, plus history from pillar-api.
  */
-export const zExplained = zExplanation.extend({
+export const zExplainResponse = zExplanation.extend({
   /** For unsaved changes: why saving them would be refused, and the warnings that it would give. */
   warnings: z.array(z.string()).optional(),
   /** With `at`: the clock at which the pillars were read. Tasks are read at `clock`. */
@@ -108,7 +108,7 @@ export const zExplained = zExplanation.extend({
   ),
 });
 
-export type Explained = z.infer<typeof zExplained>;
+export type ExplainResponse = z.infer<typeof zExplainResponse>;
 
 /** An unsaved change. The target is specified as in `POST /pillars`. */
 const zPreviewChange = z.strictObject({
@@ -137,7 +137,7 @@ export type PreviewChange = z.infer<typeof zPreviewChange>;
 /** `POST /explain/preview`. The response is the same as for `GET /explain`. */
 export const zExplainPreview = z.strictObject({
   ...zExplainRequest.shape,
-  at: zPast.optional(),
+  at: zPointInTime.optional(),
   changes: z
     .array(zPreviewChange)
     .max(LIMITS.previewChanges, `more than ${LIMITS.previewChanges} changes`)
@@ -148,14 +148,14 @@ export const zExplainPreview = z.strictObject({
 });
 
 export const EXPLAIN_OPERATIONS = [
-  operation('GET /explain', {
+  defineOperation('GET /explain', {
     summary:
       'Shows what a minion gets and which scope each value comes from. The response is limited to 4 MiB',
     permission: 'estate:read',
     scope: 'estate',
     audited: { resource: 'minions', subresource: 'explain' },
     query: zExplainQuery,
-    answer: zExplained,
+    answer: zExplainResponse,
     fields: {
       minion_id: 'The minion to explain.',
       pillarenv:
@@ -164,14 +164,14 @@ export const EXPLAIN_OPERATIONS = [
     example: { query: { master: 'salt-west', minion_id: 'web-1.example' } },
     moreExamples: [{ query: { master: 'salt-west', minion_id: 'web-1.example', at: '1' } }],
   }),
-  operation('POST /explain/preview', {
+  defineOperation('POST /explain/preview', {
     summary: 'Shows what a minion would get with unsaved changes or different memberships. Nothing is saved',
     permission: 'estate:read',
     scope: 'estate',
     audited: { verb: 'get', resource: 'minions', subresource: 'explain' },
     floor: false,
     body: zExplainPreview,
-    answer: zExplained,
+    answer: zExplainResponse,
     fields: {
       changes:
         'Unsaved changes. Each has `op` (`set` or `delete`), a target and name as in `POST /pillars`, and optionally `value` or `outline`, `hidden` and `is_secret`.',

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { zCollectionId, zMasterId, zMinionId, zTgtType } from '../names.ts';
-import { pageOf, zCursor } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, zCursor } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 const zExposedSecret = z.strictObject({
   pid: z.string(),
@@ -17,15 +17,15 @@ const zExposedSecret = z.strictObject({
   /** Set if the secret exists only in this open proposal. The command then closes the proposal. */
   proposal: z.string().optional(),
 });
-export type Exposed = z.infer<typeof zExposedSecret>;
+export type ExposedSecret = z.infer<typeof zExposedSecret>;
 
-const zExposure = pageOf(zExposedSecret).extend({
+const zExposure = pageSchema(zExposedSecret).extend({
   /** Sentences that describe what could not be checked for this page. */
   limits: z.array(z.string()),
 });
 
 export const EXPOSURE_OPERATIONS = [
-  operation('GET /exposure', {
+  defineOperation('GET /exposure', {
     summary:
       'Lists the current secrets that a user or a minion may know. An empty page can still have a `next_cursor`, and a secret can appear on several pages',
     permission: 'audit:read',

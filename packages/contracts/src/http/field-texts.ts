@@ -48,7 +48,10 @@ const FIELD_DESCRIPTIONS: Readonly<Record<string, string>> = {
  * Returns the description of a query or body field.
  * @throws Error if the field has no description
  */
-export function fieldText({ name, fields }: Pick<Operation, 'name' | 'fields'>, field: string): string {
+export function getFieldDescription(
+  { name, fields }: Pick<Operation, 'name' | 'fields'>,
+  field: string,
+): string {
   const text = fields?.[field] ?? FIELD_DESCRIPTIONS[field];
   if (text === undefined) throw new Error(`${name}: describe ${field} in \`fields\``);
   return text;

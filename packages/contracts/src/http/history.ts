@@ -3,7 +3,7 @@ import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zPillarName, zTgtType } from '../names.ts';
 import {
-  pageOf,
+  pageSchema,
   secretField,
   secretIfMarked,
   zCursor,
@@ -13,7 +13,7 @@ import {
   zWarnings,
 } from './common.ts';
 import { zForceQuery } from './effects.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate, zPillarView } from './pillars.ts';
 
 const MAX_TICK = Number.MAX_SAFE_INTEGER;
@@ -21,7 +21,7 @@ const zTick = int({ min: 1, max: MAX_TICK });
 /** A tick in a path or a query string. */
 export const zTickText = z.string().regex(/^[1-9][0-9]{0,14}$/u, 'must be a clock (a positive integer)');
 /** A point in the past, given as a clock or a time. */
-export const zPast = z.union(
+export const zPointInTime = z.union(
   [int({ min: 0, max: MAX_TICK }), zTimeInput],
   'must be a clock or an RFC 3339 time',
 );
@@ -33,13 +33,13 @@ export const zVersionPath = z.strictObject({ pid: zPid, tick: zTickText });
 export const zDiffQuery = z.strictObject({ from: zTickText.optional(), to: zTickText.optional() });
 
 /** A difference at one path. Additions have no `before`, and removals have no `after`. */
-export const zChange = z.strictObject({
+export const zValueChange = z.strictObject({
   /** A JSON Pointer (RFC 6901). Empty for the whole value. */
   path: z.string(),
   before: zValue.optional(),
   after: zValue.optional(),
 });
-export type Change = z.infer<typeof zChange>;
+export type ValueChange = z.infer<typeof zValueChange>;
 
 /** `GET /pillars/{pid}/versions`: oldest first; secrets masked. */
 export const zPillarVersion = z.strictObject({
@@ -61,7 +61,7 @@ export const zPillarVersion = z.strictObject({
   /** If an emergency wrote this version: the ID of the proposal that records it. Returned in the same places. */
   emergency: z.string().optional(),
 });
-export const zPillarVersions = pageOf(zPillarVersion);
+export const zPillarVersions = pageSchema(zPillarVersion);
 
 const zVersionMeta = zPillarVersion.omit({ value: true, outline: true });
 
@@ -75,7 +75,7 @@ export const zPillarDiff = z.strictObject({
    * Empty for a whole secret. If either version has `hidden`, the outlines are compared, and a changed ID means that
    * the secret changed.
    */
-  changes: z.array(zChange),
+  changes: z.array(zValueChange),
   /** Whether some changes were omitted. */
   changes_more: z.boolean(),
 });
@@ -107,7 +107,7 @@ export const zScopeRestore = z.strictObject({
     .string()
     .min(1, 'pillarenv is empty')
     .refine((text) => Buffer.byteLength(text) <= 1024, 'pillarenv is longer than 1024 bytes'),
-  at: zPast,
+  at: zPointInTime,
   dry_run: z.boolean('must be true or false').optional(),
   pids: z
     .array(zPid)
@@ -159,7 +159,7 @@ export const zRetentionRun = z.strictObject({
 });
 
 export const HISTORY_OPERATIONS = [
-  operation('POST /pillars/:pid/replace', {
+  defineOperation('POST /pillars/:pid/replace', {
     summary: 'Replaces the value of a secret',
     permission: 'pillar:write',
     scope: 'target',
@@ -170,7 +170,7 @@ export const HISTORY_OPERATIONS = [
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$key' }, body: { value: 'n3w' } },
   }),
-  operation('POST /pillars/:pid/rename', {
+  defineOperation('POST /pillars/:pid/rename', {
     summary: 'Renames a pillar. Renaming a secret also requires `secret:reveal`',
     permission: 'pillar:write',
     scope: 'target',
@@ -181,7 +181,7 @@ export const HISTORY_OPERATIONS = [
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$key' }, body: { name: 'db_password' } },
   }),
-  operation('POST /pillars/:pid/move', {
+  defineOperation('POST /pillars/:pid/move', {
     summary: 'Moves a pillar to another target. Moving a secret also requires `secret:reveal`',
     permission: 'pillar:write',
     scope: 'target',
@@ -196,7 +196,7 @@ export const HISTORY_OPERATIONS = [
       body: { tgt_type: 'collection', collection_id: 'db' },
     },
   }),
-  operation('GET /pillars/:pid/versions', {
+  defineOperation('GET /pillars/:pid/versions', {
     summary: 'Lists the versions of a pillar, oldest first. Purged values are null',
     permission: 'estate:read',
     scope: 'target',
@@ -207,7 +207,7 @@ export const HISTORY_OPERATIONS = [
     fields: { order: '`newest`: list the newest version first.' },
     example: { params: { pid: '$motd' }, query: { limit: '10' } },
   }),
-  operation('GET /pillars/:pid/versions/:tick', {
+  defineOperation('GET /pillars/:pid/versions/:tick', {
     summary: 'Shows one version of a pillar, even a deleted pillar',
     permission: 'estate:read',
     scope: 'target',
@@ -215,7 +215,7 @@ export const HISTORY_OPERATIONS = [
     answer: zPillarVersion,
     example: { params: { pid: '$key', tick: '$key_clock' } },
   }),
-  operation('GET /pillars/:pid/diff', {
+  defineOperation('GET /pillars/:pid/diff', {
     summary: 'Compares two versions. For a secret, it shows only whether the encrypted value changed',
     permission: 'estate:read',
     scope: 'target',
@@ -227,7 +227,7 @@ export const HISTORY_OPERATIONS = [
     },
     example: { params: { pid: '$key' }, query: { from: '$key_clock' } },
   }),
-  operation('POST /pillars/:pid/restore', {
+  defineOperation('POST /pillars/:pid/restore', {
     summary: "Restores an earlier version's value as a new version. This also restores a deleted pillar",
     permission: 'pillar:write',
     scope: 'target',
@@ -243,7 +243,7 @@ export const HISTORY_OPERATIONS = [
     fields: { tick: 'Clock of the version to restore.' },
     example: { params: { pid: '$key' }, body: { tick: '$key_clock' } },
   }),
-  operation('POST /scopes/restore', {
+  defineOperation('POST /scopes/restore', {
     summary:
       'Restores a whole scope to an earlier state. A dry run shows the changes, says in `refusal` why they would be refused, and returns the ETag that the restore requires',
     permission: 'pillar:write',
@@ -260,13 +260,13 @@ export const HISTORY_OPERATIONS = [
     },
     example: { body: { pillarenv: 'base', at: '2026-01-31T12:00:00.000Z', dry_run: true } },
   }),
-  operation('POST /pillars/:pid/purge-history', {
+  defineOperation('POST /pillars/:pid/purge-history', {
     summary: "Permanently removes the values of a pillar's past versions",
     permission: 'pillar:purge-history',
     scope: 'estate',
     example: { params: { pid: '$motd' } },
   }),
-  operation('POST /pillars/:pid/purge', {
+  defineOperation('POST /pillars/:pid/purge', {
     summary: 'Permanently removes a pillar and all its history',
     ifMatch: '/pillars/:pid',
     conditions: { 'If-Match': "The pillar's ETag. Required unless the pillar is deleted." },
@@ -279,23 +279,23 @@ export const HISTORY_OPERATIONS = [
       params: { pid: '$key' },
     },
   }),
-  operation('GET /history/deleted', {
+  defineOperation('GET /history/deleted', {
     summary: 'Lists deleted pillars with their last values. An empty page may still have a `next_cursor`',
     permission: 'estate:read',
     scope: 'target',
     audited: { verb: 'list', resource: 'pillars' },
     query: zPageQuery.extend({ name: zPillarName.optional() }),
-    answer: pageOf(zPillarVersion.extend({ pid: z.string() })),
+    answer: pageSchema(zPillarVersion.extend({ pid: z.string() })),
     fields: { name: 'Only pillars with this name.' },
     example: { query: { name: 'motd' } },
   }),
-  operation('GET /history/retention', {
+  defineOperation('GET /history/retention', {
     summary: 'Shows how much of the history is kept',
     permission: 'estate:read',
     scope: 'estate',
     answer: zRetention,
   }),
-  operation('POST /history/retention', {
+  defineOperation('POST /history/retention', {
     summary: 'Removes old versions now',
     permission: 'pillar:purge-history',
     scope: 'estate',

@@ -13,7 +13,7 @@ import {
 import { zMasterId, zMinionId } from '../names.ts';
 import { zMinionPolicies } from '../pillars/accepted.ts';
 import { zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 
 export const zGenerationCreate = z
   .strictObject({ all: z.boolean('must be true or false').optional() })
@@ -32,7 +32,7 @@ export const zHookRunsQuery = z.strictObject({
 export const zHookPath = z.strictObject({ event: zHookEventName });
 
 export const HOOK_OPERATIONS = [
-  operation('POST /generations', {
+  defineOperation('POST /generations', {
     summary: 'Asks hook-runner to compile all policies again',
     permission: 'pillar:write',
     scope: 'estate',
@@ -41,7 +41,7 @@ export const HOOK_OPERATIONS = [
     fields: { all: 'Write all policies, even unchanged ones.' },
     example: { body: { all: false } },
   }),
-  operation('GET /generations', {
+  defineOperation('GET /generations', {
     summary: 'Lists generations, newest first',
     permission: 'estate:read',
     scope: 'estate',
@@ -49,13 +49,13 @@ export const HOOK_OPERATIONS = [
     answer: zGenerationPage,
     example: { keep: { generation: 'items.0.id' }, later: true },
   }),
-  operation('GET /generations/current', {
+  defineOperation('GET /generations/current', {
     summary: 'Shows the running generation with its progress, and whether another is due',
     permission: 'estate:read',
     scope: 'estate',
     answer: zGenerationProgress,
   }),
-  operation('GET /generations/:id', {
+  defineOperation('GET /generations/:id', {
     summary: 'Shows one generation, with the minions that it updated and those that failed',
     permission: 'estate:read',
     scope: 'estate',
@@ -63,7 +63,7 @@ export const HOOK_OPERATIONS = [
     answer: zGenerationDetail,
     example: { params: { id: '$generation' } },
   }),
-  operation('GET /masters/:master/minions/:id/policies/diff', {
+  defineOperation('GET /masters/:master/minions/:id/policies/diff', {
     summary: "Compares a minion's last two compiled pillars",
     permission: 'estate:read',
     scope: 'estate',
@@ -71,7 +71,7 @@ export const HOOK_OPERATIONS = [
     answer: zPolicyDiff,
     example: { params: { master: 'salt-west', id: 'web-1.example' }, later: true },
   }),
-  operation('GET /masters/:master/minions/:id/policies', {
+  defineOperation('GET /masters/:master/minions/:id/policies', {
     summary:
       "Shows a minion's generation, its pending changes, and the directives that are expected to report",
     permission: 'estate:read',
@@ -80,14 +80,14 @@ export const HOOK_OPERATIONS = [
     answer: zMinionPolicies,
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
-  operation('GET /hooks', {
+  defineOperation('GET /hooks', {
     summary: 'Lists the hooks of each event',
     permission: 'estate:read',
     scope: 'estate',
     query: zPageQuery,
     answer: zHookFolderPage,
   }),
-  operation('GET /hooks/runs', {
+  defineOperation('GET /hooks/runs', {
     summary: 'Lists hook runs, newest first',
     permission: 'estate:read',
     scope: 'estate',
@@ -96,7 +96,7 @@ export const HOOK_OPERATIONS = [
     fields: { event: 'Only hooks of this event.' },
     example: { query: { event: 'policy-generation-finished' } },
   }),
-  operation('POST /hooks/:event/run', {
+  defineOperation('POST /hooks/:event/run', {
     summary: "Runs an event's hooks manually",
     permission: 'hook:run',
     scope: 'estate',
@@ -109,7 +109,7 @@ export const HOOK_OPERATIONS = [
       body: { parameters: { RUDDER_GENERATION_DATETIME: '2026-01-31T12:00:00.000Z' }, dry_run: true },
     },
   }),
-  operation('POST /events/:number/retry-hooks', {
+  defineOperation('POST /events/:number/retry-hooks', {
     summary: "Reruns the failed hooks of a service's event",
     permission: 'hook:run',
     scope: 'estate',

@@ -2,15 +2,15 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zHostSecret } from '../identity/host-keys.ts';
 import {
-  ENROLMENT_LIFETIME_MAX_S,
+  ENROLLMENT_LIFETIME_MAX_S,
   zAudience,
   zWorkload,
   zWorkloadAlgorithm,
   zWorkloadTokenType,
 } from '../identity/workload.ts';
 import { zMinionId, zTaskId, zTgtType } from '../names.ts';
-import { pageOf, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 /** A workload's token, which is shown once and never stored. */
 export const zIdentityToken = z.strictObject({
@@ -64,21 +64,23 @@ export const zOwnPillars = z.strictObject({
   clock: int(),
 });
 
-export const zOwnMinionPage = pageOf(z.strictObject({ id: z.string(), collections: z.array(z.string()) }));
+export const zOwnMinionPage = pageSchema(
+  z.strictObject({ id: z.string(), collections: z.array(z.string()) }),
+);
 
-export const zEnrolmentCreate = z
-  .strictObject({ expires_in_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }).optional() })
+export const zEnrollmentCreate = z
+  .strictObject({ expires_in_s: int({ min: 60, max: ENROLLMENT_LIFETIME_MAX_S }).optional() })
   .optional();
 
 /** A one-time token, which is shown once. If the host is lost, revoke `id` from the master's tokens. */
-export const zEnrolment = z.strictObject({
+export const zEnrollment = z.strictObject({
   id: z.string(),
   token: secretField(z.string()),
   expires_at: zTime,
 });
 
 export const IDENTITY_OPERATIONS = [
-  operation('GET /identity', {
+  defineOperation('GET /identity', {
     summary: 'Shows the identity that the token belongs to',
     permission: 'identity:self',
     scope: 'none',
@@ -86,7 +88,7 @@ export const IDENTITY_OPERATIONS = [
     answer: zIdentityView,
     example: { bearer: '$task_token' },
   }),
-  operation('POST /identity/renew', {
+  defineOperation('POST /identity/renew', {
     summary: "Renews a workload's token, or issues one for another audience",
     permission: 'identity:self',
     scope: 'none',
@@ -103,7 +105,7 @@ export const IDENTITY_OPERATIONS = [
     status: 201,
     example: { bearer: '$task_token', body: { algorithm: 'ES256' } },
   }),
-  operation('POST /identity/enrol', {
+  defineOperation('POST /identity/enrol', {
     summary: 'Exchanges a one-time token for the identity of a host',
     permission: 'identity:enrol',
     scope: 'none',
@@ -124,7 +126,7 @@ export const IDENTITY_OPERATIONS = [
       },
     ],
   }),
-  operation('POST /identity/token', {
+  defineOperation('POST /identity/token', {
     summary: "Exchanges a host's long-lived key for a 15-minute token",
     permission: 'identity:enrol',
     scope: 'none',
@@ -133,7 +135,7 @@ export const IDENTITY_OPERATIONS = [
     status: 201,
     example: { bearer: '$service_key' },
   }),
-  operation('GET /identity/pillars', {
+  defineOperation('GET /identity/pillars', {
     summary: "Shows the caller's own pillars, with secrets decrypted",
     permission: 'identity:pillars',
     scope: 'none',
@@ -141,7 +143,7 @@ export const IDENTITY_OPERATIONS = [
     answer: zOwnPillars,
     example: { bearer: '$task_token' },
   }),
-  operation('GET /identity/minions', {
+  defineOperation('GET /identity/minions', {
     summary: 'Lists the minions of the calling master',
     permission: 'identity:minions',
     scope: 'none',
@@ -149,7 +151,7 @@ export const IDENTITY_OPERATIONS = [
     answer: zOwnMinionPage,
     example: { bearer: '$master_token', query: { limit: '100' } },
   }),
-  operation('GET /identity/minions/:id/pillars', {
+  defineOperation('GET /identity/minions/:id/pillars', {
     summary: "Shows one minion's own pillars to its master, with secrets decrypted",
     permission: 'identity:minions',
     scope: 'none',
@@ -162,13 +164,13 @@ export const IDENTITY_OPERATIONS = [
       params: { id: 'web-1.example' },
     },
   }),
-  operation('GET /identity/tasks', {
+  defineOperation('GET /identity/tasks', {
     summary:
       "Lists the active tasks whose tokens the calling master delivers, with that master's minions in each",
     permission: 'identity:minions',
     scope: 'none',
     query: zPageQuery,
-    answer: pageOf(z.strictObject({ id: z.string(), minions: z.array(z.string()) })),
+    answer: pageSchema(z.strictObject({ id: z.string(), minions: z.array(z.string()) })),
     example: { bearer: '$master_token', query: { limit: '100' } },
   }),
 ] as const;

@@ -11,14 +11,14 @@ import {
   zTemplateId,
   zUserSub,
 } from '../names.ts';
-import { KEY_ORDER } from '../pillars/secret-order.ts';
+import { KEY_ORDER_PATTERN } from '../pillars/secret-order.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
 import { secretField, secretIfMarked, zTimeInput } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
 import { zInventoryFacts } from './inventories.ts';
 import { zMasterUpdate } from './masters.ts';
 import { zMinionPut } from './minions.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { zPillarCreate } from './pillars.ts';
 import { zSchemaRequirements } from './schemas.ts';
 import { zServiceCreate } from './services.ts';
@@ -103,7 +103,7 @@ export const zPillarRecord = zPillarCreate.omit({ created_by: true }).extend({
   /** For `tgt_type: task_tpl`, the user that the defaults belong to. Defaults to the caller. */
   user: zUserSub.optional(),
   /** The exported key order of an encrypted value. */
-  key_order: z.string().regex(KEY_ORDER, 'is not from an export').optional(),
+  key_order: z.string().regex(KEY_ORDER_PATTERN, 'is not from an export').optional(),
 });
 
 /** A pillar's schema. Without a collection, it belongs to `base`. */
@@ -216,7 +216,7 @@ export const zExportQuery = z.strictObject({
 });
 
 export const BULK_OPERATIONS = [
-  operation('POST /import', {
+  defineOperation('POST /import', {
     summary: 'Imports many records atomically',
     permission: 'pillar:write',
     scope: 'estate',
@@ -234,7 +234,7 @@ export const BULK_OPERATIONS = [
       },
     },
   }),
-  operation('GET /export', {
+  defineOperation('GET /export', {
     summary: 'Exports a consistent snapshot of the estate. Exporting secrets also requires `secret:reveal`',
     permission: 'estate:read',
     scope: 'estate',

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
-import { pageOf, zCursor, zPageLimitText, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, zCursor, zPageLimitText, zTime } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 const CONTROL_CHARS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
 
@@ -59,7 +59,7 @@ export const zInventoryView = z.strictObject({
 });
 /** A master sends `digest` with each pillar request, to make sure that this inventory is still the stored one. */
 export const zInventoryStored = zInventoryView.extend({ digest: z.string().optional() });
-export const zInventoryPage = pageOf(zInventoryView);
+export const zInventoryPage = pageSchema(zInventoryView);
 
 export const zInventoryQuery = z.strictObject({
   master: zMasterId.optional(),
@@ -71,7 +71,7 @@ export const zInventoryQuery = z.strictObject({
 export const zInventoryPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
 export const INVENTORY_OPERATIONS = [
-  operation('POST /inventories', {
+  defineOperation('POST /inventories', {
     summary: 'Stores the inventory of a minion. An unknown minion becomes pending',
     permission: 'inventory:send',
     scope: 'target',
@@ -103,7 +103,7 @@ export const INVENTORY_OPERATIONS = [
     },
     moreExamples: [{ body: { master: 'salt-west', minion_id: 'web-9.example' } }],
   }),
-  operation('GET /inventories', {
+  defineOperation('GET /inventories', {
     summary: 'Lists inventories',
     permission: 'estate:read',
     scope: 'target',
@@ -115,7 +115,7 @@ export const INVENTORY_OPERATIONS = [
     },
     example: { query: { master: 'salt-west', state: 'pending' } },
   }),
-  operation('GET /masters/:master/minions/:id/inventory', {
+  defineOperation('GET /masters/:master/minions/:id/inventory', {
     summary: 'Shows one inventory',
     permission: 'estate:read',
     scope: 'target',
@@ -123,7 +123,7 @@ export const INVENTORY_OPERATIONS = [
     answer: zInventoryView,
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
-  operation('DELETE /masters/:master/minions/:id/inventory', {
+  defineOperation('DELETE /masters/:master/minions/:id/inventory', {
     summary: 'Deletes an inventory. If the minion is pending, this rejects it',
     permission: 'minion:write',
     scope: 'target',

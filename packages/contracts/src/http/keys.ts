@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { KEY_STATES } from '../kms/keys.ts';
-import { pageOf, zPageQuery, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, zPageQuery, zTime } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 /** One version of a crypto-kms key, without the key material. */
 export const zKeyVersionView = z.strictObject({
@@ -26,7 +26,7 @@ export const zKeyVersionView = z.strictObject({
   /** A destroyed version can be restored until this time. */
   erased_after: zTime.nullable(),
 });
-export const zKeyVersionPage = pageOf(zKeyVersionView);
+export const zKeyVersionPage = pageSchema(zKeyVersionView);
 
 export const zKeyVersionBody = z.strictObject({
   version: int({ min: 1, max: 999_999 }),
@@ -58,14 +58,14 @@ export const zRewrapView = z.strictObject({
 });
 
 export const KEY_OPERATIONS = [
-  operation('GET /keys', {
+  defineOperation('GET /keys', {
     summary: 'Lists the keys of crypto-kms and their versions',
     permission: 'estate:read',
     scope: 'estate',
     query: zPageQuery,
     answer: zKeyVersionPage,
   }),
-  operation('POST /keys/:name/rotate', {
+  defineOperation('POST /keys/:name/rotate', {
     summary: 'Creates the next version of a key, which becomes active a minute later',
     permission: 'key:write',
     scope: 'estate',
@@ -73,14 +73,14 @@ export const KEY_OPERATIONS = [
     status: 201,
     example: { params: { name: 'pillars' } },
   }),
-  operation('GET /keys/:name/rewrap', {
+  defineOperation('GET /keys/:name/rewrap', {
     summary: 'Shows how many stored secrets use older versions of a key',
     permission: 'estate:read',
     scope: 'estate',
     answer: zRewrapView,
     example: { params: { name: 'pillars' } },
   }),
-  operation('POST /keys/:name/rewrap', {
+  defineOperation('POST /keys/:name/rewrap', {
     summary:
       'Rewraps all stored secrets with the newest version of a key once it is active, in the background',
     permission: 'key:write',
@@ -89,7 +89,7 @@ export const KEY_OPERATIONS = [
     status: 202,
     example: { params: { name: 'pillars' } },
   }),
-  operation('POST /keys/:name/min-version', {
+  defineOperation('POST /keys/:name/min-version', {
     summary: 'Bars older versions of a key from use, or allows them again',
     permission: 'key:write',
     scope: 'estate',
@@ -97,7 +97,7 @@ export const KEY_OPERATIONS = [
     answer: zKeyVersionPage,
     example: { params: { name: 'pillars' }, body: { version: 1 } },
   }),
-  operation('POST /keys/:name/destroy', {
+  defineOperation('POST /keys/:name/destroy', {
     summary: 'Destroys a barred version of a key. It is erased a week later',
     permission: 'key:write',
     scope: 'estate',
@@ -105,7 +105,7 @@ export const KEY_OPERATIONS = [
     answer: zKeyVersionView,
     example: { params: { name: 'pillars' }, body: { version: 1 }, refused: 409 },
   }),
-  operation('POST /keys/:name/undestroy', {
+  defineOperation('POST /keys/:name/undestroy', {
     summary: 'Restores a destroyed version of a key, unless it has already been erased',
     permission: 'key:write',
     scope: 'estate',

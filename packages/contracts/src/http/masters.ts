@@ -2,9 +2,9 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zEnvName, zMasterId } from '../names.ts';
-import { pageOf, secretField, zPageQuery, zTime } from './common.ts';
-import { zEnrolment, zEnrolmentCreate } from './identity.ts';
-import { operation } from './operation.ts';
+import { pageSchema, secretField, zPageQuery, zTime } from './common.ts';
+import { zEnrollment, zEnrollmentCreate } from './identity.ts';
+import { defineOperation } from './operation.ts';
 
 const zEnvs = z
   .array(zEnvName)
@@ -40,7 +40,7 @@ export const zMasterView = z.strictObject({
   clock: int(),
   etag: z.string(),
 });
-export const zMasterPage = pageOf(zMasterView);
+export const zMasterPage = pageSchema(zMasterView);
 
 /** One of a master's token IDs. An `enrollment` becomes an `identity`, which doesn't expire, once a host has used it. */
 export const zCredential = z.strictObject({
@@ -75,7 +75,7 @@ export const zMasterCreated = zMasterView.extend({
 export const zMasterTokenCreate = z.strictObject({ token_lifetime_s: zTokenLifetime.optional() }).optional();
 
 export const MASTER_OPERATIONS = [
-  operation('POST /masters', {
+  defineOperation('POST /masters', {
     summary: 'Registers a logical master. Its token and Redis credentials are shown only once',
     permission: 'master:write',
     scope: 'estate',
@@ -87,7 +87,7 @@ export const MASTER_OPERATIONS = [
     example: { body: { id: 'salt-west', envs: ['prod'] } },
     moreExamples: [{ body: { id: 'salt-north' } }, { body: { id: 'salt-south' } }],
   }),
-  operation('GET /masters', {
+  defineOperation('GET /masters', {
     summary: 'Lists masters',
     permission: 'estate:read',
     scope: 'estate',
@@ -95,14 +95,14 @@ export const MASTER_OPERATIONS = [
     answer: zMasterPage,
     example: { query: { limit: '100' } },
   }),
-  operation('GET /masters/:id', {
+  defineOperation('GET /masters/:id', {
     summary: 'Shows one master',
     permission: 'estate:read',
     scope: 'estate',
     answer: zMasterView.extend({ credentials: z.array(zCredential).optional() }),
     example: { params: { id: 'salt-west' } },
   }),
-  operation('PUT /masters/:id', {
+  defineOperation('PUT /masters/:id', {
     summary: "Changes a master's environments and how it handles unknown minions",
     permission: 'master:write',
     scope: 'estate',
@@ -115,14 +115,14 @@ export const MASTER_OPERATIONS = [
       body: { envs: ['prod', 'qa'], on_unknown_minion: 'refuse' },
     },
   }),
-  operation('DELETE /masters/:id', {
+  defineOperation('DELETE /masters/:id', {
     summary: 'Deletes a master that has no minions, and revokes its tokens. Its Redis user is not removed',
     permission: 'master:write',
     scope: 'estate',
     ifMatch: '/masters/:id',
     example: { params: { id: 'salt-west' } },
   }),
-  operation('POST /masters/:id/tokens', {
+  defineOperation('POST /masters/:id/tokens', {
     summary: 'Creates another token for a master. The token is shown only once',
     permission: 'master:write',
     scope: 'estate',
@@ -132,19 +132,19 @@ export const MASTER_OPERATIONS = [
     status: 201,
     example: { params: { id: 'salt-west' }, body: { token_lifetime_s: 86400 }, keep: { jti: 'jti' } },
   }),
-  operation('DELETE /masters/:id/tokens/:jti', {
+  defineOperation('DELETE /masters/:id/tokens/:jti', {
     summary: "Revokes one of a master's tokens",
     permission: 'master:write',
     scope: 'estate',
     example: { params: { id: 'salt-west', jti: '$jti' } },
   }),
-  operation('POST /masters/:id/enrolments', {
+  defineOperation('POST /masters/:id/enrolments', {
     summary: "Creates a one-time token that one of the master's hosts can exchange for its identity",
     permission: 'master:write',
     scope: 'estate',
     idempotency: 'refused',
-    body: zEnrolmentCreate,
-    answer: zEnrolment,
+    body: zEnrollmentCreate,
+    answer: zEnrollment,
     status: 201,
     fields: { expires_in_s: 'Seconds until the one-time token expires.' },
     example: { params: { id: 'salt-west' }, body: { expires_in_s: 600 }, keep: { enrolment_token: 'token' } },

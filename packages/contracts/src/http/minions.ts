@@ -3,8 +3,8 @@ import { int } from '../bus/codec.ts';
 import { MINION_STATES } from '../health/minion-states.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
-import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime, zWarnings } from './common.ts';
-import { CREATE_OR_CHANGE, operation } from './operation.ts';
+import { pageSchema, zCursor, zPageLimitText, zPageQuery, zTime, zWarnings } from './common.ts';
+import { defineOperation, UPSERT_CONDITIONS } from './operation.ts';
 
 /** `PUT /masters/{master}/minions/{id}`. Lists the direct memberships in merge order, so later ones win. */
 export const zMinionPut = z.strictObject({
@@ -51,7 +51,7 @@ export type MinionStatus = z.infer<typeof zMinionStatus>;
 
 /** The status is not part of the record, so it changes without a new `etag`. */
 const zMinionWithStatus = zMinionView.extend(zMinionStatus.partial().shape);
-export const zMinionPage = pageOf(zMinionWithStatus);
+export const zMinionPage = pageSchema(zMinionWithStatus);
 
 const STATE_PATTERN = `(?:${MINION_STATES.join('|')})`;
 const STATE_DESCRIPTION = `Only minions in one of these states, separated by commas: ${MINION_STATES.map((state) => `\`${state}\``).join(', ')}. A short or empty page can still have a \`next_cursor\`.`;
@@ -116,10 +116,10 @@ const zMinionVersion = z.strictObject({
   at: zTime.nullable(),
   reason: z.string().optional(),
 });
-export type MinionState = z.infer<typeof zMinionVersion>;
+export type MinionVersion = z.infer<typeof zMinionVersion>;
 
 export const MINION_OPERATIONS = [
-  operation('PUT /masters/:master/minions/:id', {
+  defineOperation('PUT /masters/:master/minions/:id', {
     summary: 'Registers a minion, or sets its collections',
     permission: 'minion:write',
     scope: 'target',
@@ -131,7 +131,7 @@ export const MINION_OPERATIONS = [
     otherStatus: 200,
     fields: { collections: "The minion's collections, in merge order. Later ones win." },
     ifMatch: '/masters/:master/minions/:id',
-    conditions: CREATE_OR_CHANGE,
+    conditions: UPSERT_CONDITIONS,
     example: {
       params: { master: 'salt-west', id: 'web-1.example' },
       ifNoneMatch: true,
@@ -141,7 +141,7 @@ export const MINION_OPERATIONS = [
       { params: { master: 'salt-north', id: 'db-1.example' }, ifNoneMatch: true, body: { collections: [] } },
     ],
   }),
-  operation('GET /minions', {
+  defineOperation('GET /minions', {
     summary: 'Lists the minions of all masters, sorted by master and ID',
     permission: 'estate:read',
     scope: 'target',
@@ -154,7 +154,7 @@ export const MINION_OPERATIONS = [
     },
     example: { query: { search: 'web' } },
   }),
-  operation('GET /masters/:master/minions', {
+  defineOperation('GET /masters/:master/minions', {
     summary: 'Lists the minions of a master',
     permission: 'estate:read',
     scope: 'target',
@@ -163,23 +163,23 @@ export const MINION_OPERATIONS = [
     fields: FILTER_DESCRIPTIONS,
     example: { params: { master: 'salt-west' }, query: { collection: 'web' } },
   }),
-  operation('GET /masters/:master/minions/:id', {
+  defineOperation('GET /masters/:master/minions/:id', {
     summary: 'Shows one minion, and whether it has its current pillar',
     permission: 'estate:read',
     scope: 'target',
     answer: zMinionWithStatus.extend({ warnings: zWarnings }),
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
-  operation('GET /masters/:master/minions/:id/history', {
+  defineOperation('GET /masters/:master/minions/:id/history', {
     summary: "Lists a minion's membership history, oldest first, even if the minion was deleted",
     permission: 'estate:read',
     scope: 'estate',
     params: zMinionPath,
     query: zPageQuery,
-    answer: pageOf(zMinionVersion),
+    answer: pageSchema(zMinionVersion),
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
-  operation('DELETE /masters/:master/minions/:id', {
+  defineOperation('DELETE /masters/:master/minions/:id', {
     summary: 'Deletes a minion that has no pillars, unless a `node-pre-deletion` hook vetoes it',
     permission: 'minion:write',
     scope: 'target',
@@ -189,7 +189,7 @@ export const MINION_OPERATIONS = [
       params: { master: 'salt-west', id: 'web-1.example' },
     },
   }),
-  operation('POST /masters/:master/minions/:id/move', {
+  defineOperation('POST /masters/:master/minions/:id/move', {
     summary:
       'Moves a minion and its pillars to another master or ID. Also requires `pillar:write`, and `secret:reveal` for secrets',
     permission: 'minion:write',

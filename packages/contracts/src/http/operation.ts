@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { zNothing } from './common.ts';
+import { zEmpty } from './common.ts';
 import type { Permission } from './roles.ts';
 
-export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
 
 /** The names of the parameters in a path: `/masters/:master/minions/:id` has `master` and `id`. */
 export type PathParams<Path extends string> = Path extends `${string}:${infer Param}/${infer Rest}`
@@ -23,7 +23,7 @@ export type OperationScope = 'target' | 'estate' | 'none';
  * A working request. A test runs all examples in the order of OPERATIONS, so each can use what earlier ones created.
  * Deletions run last, in reverse order. An example that uses a kept value waits until that value is available.
  */
-export type Example = {
+export type OperationExample = {
   /** `$name` is replaced with a value from an earlier response; see `keep`. */
   params?: Readonly<Record<string, string>>;
   query?: Readonly<Record<string, string>>;
@@ -97,9 +97,9 @@ type OperationSpec<P, Q, B, A> = {
   conditions?: { 'If-Match'?: string; 'If-None-Match'?: string };
   /** Descriptions of the query and body fields that `field-texts.ts` does not cover. */
   fields?: Readonly<Record<string, string>>;
-  example?: Example;
+  example?: OperationExample;
   /** Examples that are run but not published, because other examples need what they create. */
-  moreExamples?: readonly Example[];
+  moreExamples?: readonly OperationExample[];
 };
 
 /** An HTTP API operation, as used by the routes, the OpenAPI document, audit records and the CLI. */
@@ -112,14 +112,14 @@ export type Operation<
 > = OperationSpec<P, Q, B, A> &
   Required<Pick<OperationSpec<P, Q, B, A>, DefaultedKey>> & {
     name: Name;
-    method: Method;
+    method: HttpMethod;
     /** `/services/:id` */
     path: string;
   };
 type DefaultedKey = 'floor' | 'idempotency' | 'params' | 'query' | 'body' | 'answer' | 'status';
 
 /** The `conditions` for a PUT that either creates or updates a record. */
-export const CREATE_OR_CHANGE = {
+export const UPSERT_CONDITIONS = {
   'If-Match': "The record's ETag. Required to change an existing record.",
   'If-None-Match': '`*`. Required to create the record.',
 };
@@ -144,31 +144,31 @@ function withReviewFields(query: z.ZodType | undefined): z.ZodType {
 const zAnyParams = z.record(z.string(), z.string());
 
 /** Defines an operation, named by its method and path, as in `DELETE /services/:id`. */
-export function operation<
-  const Name extends `${Method} /${string}`,
+export function defineOperation<
+  const Name extends `${HttpMethod} /${string}`,
   P extends z.ZodType<Readonly<Record<PathParams<Name>, string>>> = z.ZodType<
     Readonly<Record<PathParams<Name>, string>>
   >,
-  Q extends z.ZodType = typeof zNothing,
-  B extends z.ZodType = typeof zNothing,
-  A extends z.ZodType = typeof zNothing,
+  Q extends z.ZodType = typeof zEmpty,
+  B extends z.ZodType = typeof zEmpty,
+  A extends z.ZodType = typeof zEmpty,
   const Tagged extends string = never,
 >(
   name: Name,
   spec: OperationSpec<P, Q, B, A> & { ifMatch?: Tagged },
 ): Operation<Name, P, Q, B, A> & { ifMatch?: NoInfer<Tagged> } {
-  const [method, path] = name.split(' ') as [Method, string];
+  const [method, path] = name.split(' ') as [HttpMethod, string];
   const { answer, answers, query, reviewable } = spec;
   return {
     floor: method !== 'GET',
     idempotency: 'ignored',
     params: zAnyParams as z.ZodType as P,
-    query: zNothing as z.ZodType as Q,
-    body: zNothing as z.ZodType as B,
+    query: zEmpty as z.ZodType as Q,
+    body: zEmpty as z.ZodType as B,
     status: answer === undefined && answers === undefined ? 204 : 200,
     ...spec,
     ...(reviewable && { query: withReviewFields(query) as Q }),
-    answer: answer ?? (zNothing as z.ZodType as A),
+    answer: answer ?? (zEmpty as z.ZodType as A),
     name,
     method,
     path,

@@ -2,15 +2,15 @@ import { z } from 'zod';
 import { zAuditEntry, zAuditFilter } from '../audit/search.ts';
 import { zBridgeKeyUse } from '../bridge/key-use.ts';
 import { int } from '../bus/codec.ts';
-import { zPart } from '../health/parts.ts';
-import { zMember } from '../health/vitals.ts';
+import { zHealthPart } from '../health/parts.ts';
+import { zClusterMember } from '../health/vitals.ts';
 import { zIssuerState } from '../identity/issuer-state.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { zTlsReport } from '../tls.ts';
-import { pageOf, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
+import { pageSchema, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
 import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 
 const zCount = int({ min: 0 });
 
@@ -64,7 +64,7 @@ const zHealthReport = z.strictObject({
     })
     .optional(),
   /** The state and traffic of each service, server and audit backend. Absent before 0.5.0. */
-  parts: z.array(zPart).optional(),
+  parts: z.array(zHealthPart).optional(),
   /** The status of each IngressTLS. Absent unless tls-rotator answers, and before 0.5.0. */
   rotations: z.array(zTlsReport).optional(),
   /** One entry for each process. */
@@ -86,7 +86,7 @@ const zHealthReport = z.strictObject({
     )
     .optional(),
   /** The servers of MongoDB, and those of a Redis that has Sentinels. Absent before 0.5.0. */
-  members: z.array(z.strictObject(zMember.shape)).optional(),
+  members: z.array(z.strictObject(zClusterMember.shape)).optional(),
   /** The result of each process's last check of each sign-in issuer. Absent before 0.4.0. */
   issuers: z.array(zIssuerState).optional(),
   /** The bridge keys that masters have used in the last day, or since the mergers started. Absent before 0.4.0. */
@@ -100,14 +100,14 @@ export type HealthReport = z.infer<typeof zHealthReport>;
 
 /** Operations that summarize the estate and the installation. */
 export const OVERVIEW_OPERATIONS = [
-  operation('GET /audit', {
+  defineOperation('GET /audit', {
     summary:
       'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`. If the log is behind, the first page has `complete_until`, after which records may be missing. It has `missing_files` if log files were moved or deleted',
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
     query: zAuditFilter.extend(zPageQuery.shape).extend({ notes: zShowOrOmit, routine: zShowOrOmit }),
-    answer: pageOf(zAuditEntry).extend({
+    answer: pageSchema(zAuditEntry).extend({
       unverified: zCount,
       complete_until: zTime.optional(),
       missing_files: zCount.optional(),
@@ -129,7 +129,7 @@ export const OVERVIEW_OPERATIONS = [
     },
     example: { query: { resource: 'pillars', kind: 'change', limit: '10' } },
   }),
-  operation('GET /health', {
+  defineOperation('GET /health', {
     summary:
       'Shows what needs attention: services, disks, streams, subscribers, hooks, generations, the last backup, and the expiry of certificates and tokens',
     permission: 'metrics:read',
@@ -137,7 +137,7 @@ export const OVERVIEW_OPERATIONS = [
     audited: { verb: 'get' },
     answer: zHealthReport,
   }),
-  operation('DELETE /health/services/:name', {
+  defineOperation('DELETE /health/services/:name', {
     summary: 'Stops expecting an optional service that has been removed. It is expected again if it responds',
     permission: 'service:write',
     scope: 'estate',
@@ -145,7 +145,7 @@ export const OVERVIEW_OPERATIONS = [
     audited: { resource: 'health', subresource: 'services' },
     example: { params: { name: 'tls-rotator' } },
   }),
-  operation('GET /counts', {
+  defineOperation('GET /counts', {
     summary: 'Counts the minions of each master and of each collection, including its descendants',
     permission: 'estate:read',
     scope: 'estate',
@@ -156,7 +156,7 @@ export const OVERVIEW_OPERATIONS = [
       collections: z.array(z.strictObject({ id: z.string(), minions: zCount })),
     }),
   }),
-  operation('GET /pillars/:pid/impact', {
+  defineOperation('GET /pillars/:pid/impact', {
     summary: 'Counts the minions that a pillar applies to, and those for which a later scope overrides it',
     permission: 'estate:read',
     scope: 'estate',
@@ -172,14 +172,14 @@ export const OVERVIEW_OPERATIONS = [
     }),
     example: { params: { pid: '$motd' } },
   }),
-  operation('GET /masters/:master/minions/:id/changes', {
+  defineOperation('GET /masters/:master/minions/:id/changes', {
     summary:
       "Lists the changes and deletions in a minion's current scopes, newest first, each with the previous version",
     permission: 'estate:read',
     scope: 'estate',
     params: z.strictObject({ master: zMasterId, id: zMinionId }),
     query: zPageQuery.extend({ since: zTimeInput.optional(), until: zTimeInput.optional() }),
-    answer: pageOf(zPillarVersion.extend({ pid: z.string(), previous: zPillarVersion.optional() })),
+    answer: pageSchema(zPillarVersion.extend({ pid: z.string(), previous: zPillarVersion.optional() })),
     example: { params: { master: 'salt-west', id: 'web-1.example' }, query: { limit: '10' } },
   }),
 ] as const;

@@ -6,14 +6,14 @@ import {
   zCollectionId,
   zMasterId,
   zMinionId,
-  zOwnEnv,
   zPillarName,
+  zPlainEnv,
   zTgtType,
   zUserSub,
 } from '../names.ts';
-import { pageOf, secretField, secretIfMarked, secretIfRefused, zTime } from './common.ts';
+import { pageSchema, secretField, secretIfMarked, secretIfRefused, zTime } from './common.ts';
 import { zForceQuery } from './effects.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 
 /**
  * `POST /pillars`. The target's ID can also be sent as `tgt_id`. As in Salt.Box, `pillarenv` is accepted but always
@@ -29,7 +29,7 @@ export const zPillarCreate = z.strictObject({
   is_secret: z.boolean('must be true or false').optional(),
   created_by: zUserSub.optional(),
   /** Applies only if `tgt_type` is `root`. */
-  env: zOwnEnv.optional(),
+  env: zPlainEnv.optional(),
   /** Applies only if `tgt_type` is `minion`. */
   minion_id: zMinionId.optional(),
   master: zMasterId.optional(),
@@ -74,10 +74,10 @@ export type PillarView = z.infer<typeof zPillarView>;
 /** `POST /pillars/{pid}/unseal`. The value was a secret until this request, so it is not recorded. */
 export const zPillarUnsealed = zPillarView.extend({ value: secretField(zValue) });
 
-export const zPillarPage = pageOf(zPillarView);
+export const zPillarPage = pageSchema(zPillarView);
 
 export const PILLAR_OPERATIONS = [
-  operation('POST /pillars', {
+  defineOperation('POST /pillars', {
     summary: 'Creates a pillar. A secret is encrypted before it is stored',
     permission: 'pillar:write',
     scope: 'target',
@@ -118,7 +118,7 @@ export const PILLAR_OPERATIONS = [
       },
     ],
   }),
-  operation('PUT /pillars/:pid', {
+  defineOperation('PUT /pillars/:pid', {
     summary: 'Changes the value of a plain pillar',
     permission: 'pillar:write',
     scope: 'target',
@@ -129,7 +129,7 @@ export const PILLAR_OPERATIONS = [
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$motd' }, body: { value: 'good morning' } },
   }),
-  operation('PUT /pillars/:pid/outline', {
+  defineOperation('PUT /pillars/:pid/outline', {
     summary:
       "Sets a pillar's structured value: its plain fields, secret fields, references and generated values",
     permission: 'pillar:write',
@@ -146,14 +146,14 @@ export const PILLAR_OPERATIONS = [
     },
     example: { params: { pid: '$mail' }, body: { outline: { port: 587, password: { '!secret': null } } } },
   }),
-  operation('GET /pillars/:pid', {
+  defineOperation('GET /pillars/:pid', {
     summary: "Shows one pillar. A secret's value is shown as `*******`",
     permission: 'estate:read',
     scope: 'target',
     answer: zPillarView,
     example: { params: { pid: '$motd' } },
   }),
-  operation('DELETE /pillars/:pid', {
+  defineOperation('DELETE /pillars/:pid', {
     summary: 'Deletes a pillar but keeps its history',
     permission: 'pillar:write',
     scope: 'target',
@@ -162,7 +162,7 @@ export const PILLAR_OPERATIONS = [
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$motd' } },
   }),
-  operation('POST /pillars/:pid/seal', {
+  defineOperation('POST /pillars/:pid/seal', {
     summary: 'Turns a plain pillar into a secret, and removes the plaintext values from its history',
     permission: 'pillar:write',
     scope: 'target',
@@ -172,7 +172,7 @@ export const PILLAR_OPERATIONS = [
     ifMatch: '/pillars/:pid',
     example: { params: { pid: '$motd' } },
   }),
-  operation('POST /pillars/:pid/unseal', {
+  defineOperation('POST /pillars/:pid/unseal', {
     summary: 'Turns a secret into a plain pillar. Also requires `pillar:write`',
     permission: 'secret:reveal',
     scope: 'target',
@@ -206,7 +206,7 @@ export const zPillarReveal = z.strictObject({
 const zFieldQuery = z.strictObject({ field: z.string().min(1, 'is empty').max(4096).optional() });
 
 export const REVEAL_OPERATIONS = [
-  operation('POST /pillars/:pid/reveal', {
+  defineOperation('POST /pillars/:pid/reveal', {
     summary: 'Shows the value of one secret',
     permission: 'secret:reveal',
     scope: 'target',
@@ -220,7 +220,7 @@ export const REVEAL_OPERATIONS = [
     },
     example: { params: { pid: '$key' } },
   }),
-  operation('GET /pillars/:pid/type', {
+  defineOperation('GET /pillars/:pid/type', {
     summary: 'Shows the type of a value, even a secret. The type is `null` if crypto-kms does not report it',
     permission: 'pillar:write',
     scope: 'target',

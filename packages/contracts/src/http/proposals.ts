@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { pageOf, zPageQuery, zTime } from './common.ts';
+import { pageSchema, zPageQuery, zTime } from './common.ts';
 import { zEffects, zPlanOutcome } from './effects.ts';
 import { zChangeRow, zDigest, zPlannedMove } from './estate-files.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 
 /** `overridden` records an emergency write. */
 export const PROPOSAL_STATES = ['open', 'applied', 'closed', 'overridden'] as const;
@@ -143,26 +143,26 @@ const SINGLE_PROPOSAL = {
 } as const;
 
 export const PROPOSAL_OPERATIONS = [
-  operation('GET /proposals', {
+  defineOperation('GET /proposals', {
     summary:
       'Lists proposals, newest first. Without `estate:read` for the whole estate, you see only your own',
     permission: 'self:read',
     scope: 'none',
     query: zPageQuery.extend({ state: z.enum(PROPOSAL_STATES).optional() }),
-    answer: pageOf(zProposalView),
+    answer: pageSchema(zProposalView),
     fields: { state: 'Only proposals in this state.' },
     example: { query: { state: 'open' } },
   }),
-  operation('GET /proposals/:id', {
+  defineOperation('GET /proposals/:id', {
     ...SINGLE_PROPOSAL,
     summary: 'Shows a proposal to its author, or to anyone who can read the whole estate',
   }),
-  operation('GET /proposals/:id/effects', {
+  defineOperation('GET /proposals/:id/effects', {
     ...SINGLE_PROPOSAL,
     summary: 'Shows what an open proposal would do now, and which approvals it needs',
     answer: zProposalPlan,
   }),
-  operation('POST /proposals/:id/approve', {
+  defineOperation('POST /proposals/:id/approve', {
     ...SINGLE_PROPOSAL,
     summary: "Approves a proposal's current plan. The caller must be an approver other than the author",
     body: z.strictObject({ digest: zDigest }),
@@ -172,16 +172,16 @@ export const PROPOSAL_OPERATIONS = [
     },
     example: { ...NOT_FOUND_EXAMPLE, body: { digest: '5d41402a'.repeat(8) } },
   }),
-  operation('POST /proposals/:id/apply', {
+  defineOperation('POST /proposals/:id/apply', {
     ...SINGLE_PROPOSAL,
     summary:
       'Applies an approved proposal. The caller must be its author or an approver, or have `secret:reveal` if the proposal moves secrets for a repository',
   }),
-  operation('POST /proposals/:id/close', {
+  defineOperation('POST /proposals/:id/close', {
     ...SINGLE_PROPOSAL,
     summary: 'Withdraws a proposal as its author, or rejects it as an approver or an admin',
   }),
-  operation('POST /proposals/:id/acknowledge', {
+  defineOperation('POST /proposals/:id/acknowledge', {
     ...SINGLE_PROPOSAL,
     summary:
       'Acknowledges an emergency write. The caller must be an approver other than the author, or an admin if no protection applies',

@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { ROUTINES, zCollectionId, zUserSub } from '../names.ts';
-import { pageOf, zPageQuery } from './common.ts';
-import { CREATE_OR_CHANGE, operation } from './operation.ts';
+import { ROUTINE_WRITE_KINDS, zCollectionId, zUserSub } from '../names.ts';
+import { pageSchema, zPageQuery } from './common.ts';
+import { defineOperation, UPSERT_CONDITIONS } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
 
 const boundedList = <S extends z.ZodType>(item: S) => z.array(item).max(LIMITS.protectionEntries);
 
-const ROUTINE_SUFFIX = new RegExp(`:(?:${ROUTINES.join('|')})$`, 'u');
+const ROUTINE_SUFFIX = new RegExp(`:(?:${ROUTINE_WRITE_KINDS.join('|')})$`, 'u');
 const zTrusted = z
   .string()
   .refine(
@@ -41,7 +41,7 @@ export const zProtectionView = z.strictObject({
 });
 
 export const PROTECTION_OPERATIONS = [
-  operation('PUT /protections/:id', {
+  defineOperation('PUT /protections/:id', {
     summary: 'Creates or changes a protection. A change needs approval under the existing protection',
     permission: 'review:write',
     scope: 'estate',
@@ -53,7 +53,7 @@ export const PROTECTION_OPERATIONS = [
     status: 201,
     otherStatus: 200,
     ifMatch: '/protections/:id',
-    conditions: CREATE_OR_CHANGE,
+    conditions: UPSERT_CONDITIONS,
     fields: {
       collection: 'The collection to protect, including its descendants, or `null` for all minions.',
       approvers: 'The users who may approve.',
@@ -73,22 +73,22 @@ export const PROTECTION_OPERATIONS = [
       refused: 422,
     },
   }),
-  operation('GET /protections', {
+  defineOperation('GET /protections', {
     summary: 'Lists protections',
     permission: 'estate:read',
     scope: 'none',
     query: zPageQuery,
-    answer: pageOf(zProtectionView),
+    answer: pageSchema(zProtectionView),
     example: {},
   }),
-  operation('GET /protections/:id', {
+  defineOperation('GET /protections/:id', {
     summary: 'Shows one protection',
     permission: 'estate:read',
     scope: 'none',
     answer: zProtectionView,
     example: { params: { id: 'prod' }, refused: 404 },
   }),
-  operation('DELETE /protections/:id', {
+  defineOperation('DELETE /protections/:id', {
     summary: 'Deletes a protection. This needs approval under that protection',
     permission: 'review:write',
     scope: 'estate',

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
-import { zCollectionId, zMasterId, zOwnEnv } from '../names.ts';
-import { pageOf, zPageQuery } from './common.ts';
-import { operation } from './operation.ts';
+import { zCollectionId, zMasterId, zPlainEnv } from '../names.ts';
+import { pageSchema, zPageQuery } from './common.ts';
+import { defineOperation } from './operation.ts';
 
 export const zRepositoryId = z
   .string()
@@ -17,7 +17,7 @@ export const zRepositoryScope = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.enum(['all', 'root']) }),
   z.strictObject({
     kind: z.literal('env'),
-    id: zOwnEnv.refine((id) => id !== 'base', 'use the kind "root" for the base environment'),
+    id: zPlainEnv.refine((id) => id !== 'base', 'use the kind "root" for the base environment'),
   }),
   z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
   z.strictObject({ kind: z.literal('master'), id: zMasterId }),
@@ -62,7 +62,7 @@ const fields = {
 };
 
 export const REPOSITORY_OPERATIONS = [
-  operation('PUT /review', {
+  defineOperation('PUT /review', {
     summary: 'Enables or disables reviews. Earlier releases cannot open an estate that has reviews enabled',
     permission: 'review:write',
     scope: 'estate',
@@ -73,14 +73,14 @@ export const REPOSITORY_OPERATIONS = [
     },
     example: { body: { enabled: true } },
   }),
-  operation('GET /review', {
+  defineOperation('GET /review', {
     summary: 'Shows whether reviews are enabled',
     permission: 'estate:read',
     scope: 'none',
     answer: zReviewState,
     example: {},
   }),
-  operation('POST /repositories', {
+  defineOperation('POST /repositories', {
     summary: 'Creates a repository whose files manage the given scopes',
     permission: 'review:write',
     scope: 'estate',
@@ -91,15 +91,15 @@ export const REPOSITORY_OPERATIONS = [
     fields,
     example: { body: { id: 'main', owns: [{ kind: 'env', id: 'staging' }] }, after: ['PUT /review'] },
   }),
-  operation('GET /repositories', {
+  defineOperation('GET /repositories', {
     summary: 'Lists repositories',
     permission: 'estate:read',
     scope: 'estate',
     query: zPageQuery,
-    answer: pageOf(zRepositoryView),
+    answer: pageSchema(zRepositoryView),
     example: {},
   }),
-  operation('GET /repositories/:id', {
+  defineOperation('GET /repositories/:id', {
     summary:
       'Shows one repository. Requires `estate:read` for the whole estate, or a CI job that the repository trusts',
     permission: 'self:read',
@@ -107,7 +107,7 @@ export const REPOSITORY_OPERATIONS = [
     answer: zRepositoryView,
     example: { params: { id: 'main' } },
   }),
-  operation('PUT /repositories/:id', {
+  defineOperation('PUT /repositories/:id', {
     summary: 'Changes the scopes of a repository, and the CI rules that it trusts',
     permission: 'review:write',
     scope: 'estate',
@@ -122,7 +122,7 @@ export const REPOSITORY_OPERATIONS = [
       body: { owns: [{ kind: 'env', id: 'staging' }], trusts: [{ ci: 'estate', may: 'plan', allow: [] }] },
     },
   }),
-  operation('DELETE /repositories/:id', {
+  defineOperation('DELETE /repositories/:id', {
     summary: 'Deletes a repository but keeps its pillars',
     permission: 'review:write',
     scope: 'estate',

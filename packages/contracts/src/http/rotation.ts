@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { zPillarView } from './pillars.ts';
 
 export const ROTATION_OPERATIONS = [
-  operation('POST /pillars/:pid/rotate', {
+  defineOperation('POST /pillars/:pid/rotate', {
     summary: 'Replaces a generated value. Per-minion values are replaced in the background',
     permission: 'pillar:write',
     scope: 'target',

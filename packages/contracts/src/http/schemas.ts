@@ -1,25 +1,25 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { zCollectionId, zPillarName } from '../names.ts';
-import { pageOf, zPageQuery, zTime } from './common.ts';
-import { CREATE_OR_CHANGE, operation } from './operation.ts';
+import { pageSchema, zPageQuery, zTime } from './common.ts';
+import { defineOperation, UPSERT_CONDITIONS } from './operation.ts';
 
 /** The pillar name and collection that a schema applies to. Without a collection, the schema belongs to `base`. */
-export type SchemaPlace = { collectionId: string | undefined; name: string };
+export type SchemaTarget = { collectionId: string | undefined; name: string };
 
 /** Returns `root:NAME` or `collection:ID:NAME`, which is unambiguous because collection IDs cannot contain colons. */
-export function schemaIdOf({ collectionId, name }: SchemaPlace): string {
+export function formatSchemaId({ collectionId, name }: SchemaTarget): string {
   return collectionId === undefined ? `root:${name}` : `collection:${collectionId}:${name}`;
 }
 
 /** Parses a schema ID. The name is empty if the ID is malformed. */
-export function readSchemaId(id: string): SchemaPlace {
+export function parseSchemaId(id: string): SchemaTarget {
   const [, collectionId, name = ''] = /^(?:root|collection:([^:]+)):(.+)$/su.exec(id) ?? [];
   return { collectionId, name };
 }
 
 const zSchemaId = z.string().refine((id) => {
-  const { collectionId, name } = readSchemaId(id);
+  const { collectionId, name } = parseSchemaId(id);
   return zPillarName.safeParse(name).success && zCollectionId.optional().safeParse(collectionId).success;
 }, 'must be root:NAME or collection:ID:NAME, where NAME is a pillar name');
 
@@ -47,7 +47,7 @@ const params = z.strictObject({ id: zSchemaId });
 const example = { params: { id: 'root:timezone' } };
 
 export const SCHEMA_OPERATIONS = [
-  operation('PUT /schemas/:id', {
+  defineOperation('PUT /schemas/:id', {
     summary: "Creates or replaces a pillar's schema. The ID is `root:NAME` or `collection:ID:NAME`",
     permission: 'pillar:write',
     scope: 'estate',
@@ -58,22 +58,22 @@ export const SCHEMA_OPERATIONS = [
     status: 201,
     otherStatus: 200,
     ifMatch: '/schemas/:id',
-    conditions: CREATE_OR_CHANGE,
+    conditions: UPSERT_CONDITIONS,
     fields: {
       required: 'Every minion in the scope must get the pillar. Default: `false`.',
       schema: 'The JSON Schema that the merged value must match. Default: `true`, which matches any value.',
     },
     example: { ...example, body: { schema: { type: 'string' } }, ifNoneMatch: true, after: ['PUT /review'] },
   }),
-  operation('GET /schemas', {
+  defineOperation('GET /schemas', {
     summary: 'Lists pillar schemas',
     permission: 'estate:read',
     scope: 'target',
     query: zPageQuery,
-    answer: pageOf(zSchemaView),
+    answer: pageSchema(zSchemaView),
     example: {},
   }),
-  operation('GET /schemas/:id', {
+  defineOperation('GET /schemas/:id', {
     summary: 'Shows the schema of a pillar',
     permission: 'estate:read',
     scope: 'target',
@@ -81,7 +81,7 @@ export const SCHEMA_OPERATIONS = [
     answer: zSchemaView,
     example: { ...example, after: ['PUT /schemas/:id'] },
   }),
-  operation('DELETE /schemas/:id', {
+  defineOperation('DELETE /schemas/:id', {
     summary: "Deletes a pillar's schema but keeps the pillar",
     permission: 'pillar:write',
     scope: 'estate',

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { TGT_TYPES, zMasterId, zMinionId, zOwnEnv, zPillarName, zTgtType, zUserSub } from '../names.ts';
+import { TGT_TYPES, zMasterId, zMinionId, zPillarName, zPlainEnv, zTgtType, zUserSub } from '../names.ts';
 import {
-  pageOf,
+  pageSchema,
   secretField,
   zCursor,
   zPageLimit,
@@ -9,7 +9,7 @@ import {
   zPageQuery,
   zTimeInput,
 } from './common.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { zPillarPage } from './pillars.ts';
 
 const zSearchText = z.string().min(1, 'is empty').max(1024, 'is longer than 1024 characters');
@@ -45,7 +45,7 @@ export const zPillarList = z.strictObject({
     )
     .optional(),
   name: zPillarName.optional(),
-  env: zOwnEnv.optional(),
+  env: zPlainEnv.optional(),
   minion_id: zMinionId.optional(),
   master: zMasterId.optional(),
   limit: zPageLimit.optional(),
@@ -54,7 +54,7 @@ export const zPillarList = z.strictObject({
 export type PillarList = z.infer<typeof zPillarList>;
 
 /** `GET /pillars/{pid}/reach`. Minions are sorted by master and ID. */
-export const zReachPage = pageOf(
+export const zReachPage = pageSchema(
   z.strictObject({
     master: z.string(),
     minion_id: z.string(),
@@ -82,7 +82,7 @@ export const zForTargetQuery = z.strictObject({
 });
 
 export const SEARCH_OPERATIONS = [
-  operation('POST /pillars/list', {
+  defineOperation('POST /pillars/list', {
     summary: 'Lists root and minion pillars',
     permission: 'estate:read',
     scope: 'target',
@@ -97,7 +97,7 @@ export const SEARCH_OPERATIONS = [
     },
     example: { body: { tgt_type: 'root', name: 'motd', limit: 10 } },
   }),
-  operation('GET /pillars/for-target', {
+  defineOperation('GET /pillars/for-target', {
     summary: "Lists a target's pillars in one environment",
     permission: 'estate:read',
     scope: 'target',
@@ -111,7 +111,7 @@ export const SEARCH_OPERATIONS = [
     },
     example: { query: { tgt_type: 'task', tgt_id: '$task' } },
   }),
-  operation('GET /pillars/:pid/reach', {
+  defineOperation('GET /pillars/:pid/reach', {
     summary: 'Lists the minions that a pillar applies to',
     permission: 'estate:read',
     scope: 'target',
@@ -119,7 +119,7 @@ export const SEARCH_OPERATIONS = [
     answer: zReachPage,
     example: { params: { pid: '$task_pillar' }, query: { limit: '100' } },
   }),
-  operation('POST /pillars/search', {
+  defineOperation('POST /pillars/search', {
     summary:
       'Searches the pillars of all scopes by name, value, user and time. A short or empty page can still have a `next_cursor`',
     permission: 'estate:read',

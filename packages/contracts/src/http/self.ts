@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { TOKEN_IDENTITY_FIELDS, zRole, zScopedRole } from './tokens.ts';
 
 /** `GET /changes`. With `once`, the stream sends the changes since Last-Event-ID and then closes. */
@@ -35,7 +35,7 @@ export const zWhoami = z.strictObject({
 });
 
 export const SELF_OPERATIONS = [
-  operation('GET /changes', {
+  defineOperation('GET /changes', {
     summary: 'Streams changes as server-sent events',
     permission: 'estate:read',
     scope: 'target',
@@ -53,14 +53,14 @@ export const SELF_OPERATIONS = [
     fields: { once: 'Send the changes so far, and close the stream.' },
     example: { query: { once: 'true' } },
   }),
-  operation('GET /whoami', {
+  defineOperation('GET /whoami', {
     summary: "Shows the token's user, roles and permissions",
     permission: 'self:read',
     scope: 'none',
     audited: { resource: null },
     answer: zWhoami,
   }),
-  operation('GET /limits', {
+  defineOperation('GET /limits', {
     summary: 'Shows all limits and rates',
     permission: 'self:read',
     scope: 'none',

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
 import { DEAD_LETTER_REASONS } from '../events/dead-letters.ts';
-import { pageOf, secretField, zCursor, zTime } from './common.ts';
+import { pageSchema, secretField, zCursor, zTime } from './common.ts';
 import { zCredential } from './masters.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { zStoredEvent } from './subscriptions.ts';
 
 const zRefusedEvent = z.strictObject({
@@ -22,24 +22,24 @@ const example = { after: ['POST /events'], params: { id: 'shop' } } as const;
 
 /** Operations that show what a service has been doing. */
 export const SERVICE_ACTIVITY_OPERATIONS = [
-  operation('GET /services/:id/events', {
+  defineOperation('GET /services/:id/events', {
     summary:
       "Lists a service's stored events, newest first and ten at a time. An empty page can still have a `next_cursor`",
     permission: 'service:write',
     scope: 'estate',
     query: z.strictObject({ search: z.string().max(256).optional(), cursor: zCursor.optional() }),
-    answer: pageOf(zStoredEvent),
+    answer: pageSchema(zStoredEvent),
     fields: { search: 'Only events whose ID, type or subject contains this string, ignoring case.' },
     example,
   }),
-  operation('GET /services/:id/refusals', {
+  defineOperation('GET /services/:id/refusals', {
     summary: "Lists up to 50 of a service's events that were refused or whose hooks failed, newest first",
     permission: 'service:write',
     scope: 'estate',
     answer: z.strictObject({ items: z.array(zRefusedEvent) }),
     example,
   }),
-  operation('GET /services/:id/enrolments', {
+  defineOperation('GET /services/:id/enrolments', {
     summary: "Lists a service's enrollments, and when each was last used",
     permission: 'estate:read',
     scope: 'estate',

@@ -5,9 +5,9 @@ import { zPlatformTrust } from '../identity/host-keys.ts';
 import { zServiceName } from '../identity/workload.ts';
 import { documentedAs, schemaRef } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
-import { pageOf, secretField, zPageQuery, zTimeInput, zWarnings } from './common.ts';
-import { zEnrolment, zEnrolmentCreate } from './identity.ts';
-import { operation } from './operation.ts';
+import { pageSchema, secretField, zPageQuery, zTimeInput, zWarnings } from './common.ts';
+import { zEnrollment, zEnrollmentCreate } from './identity.ts';
+import { defineOperation } from './operation.ts';
 import { zSubscription } from './subscriptions.ts';
 
 /** An event type that a service may publish. Without a schema, any data is accepted. */
@@ -40,7 +40,7 @@ export const zServiceView = z.strictObject({
   clock: int(),
   etag: z.string(),
 });
-export const zServicePage = pageOf(zServiceView);
+export const zServicePage = pageSchema(zServiceView);
 
 /** `POST /events`: the short form of an event. */
 export const zEventPublish = z.strictObject({
@@ -100,7 +100,7 @@ export const zEventPublished = z.strictObject({
 });
 
 export const SERVICE_OPERATIONS = [
-  operation('POST /services', {
+  defineOperation('POST /services', {
     summary: 'Registers a service and the event types that it may publish',
     permission: 'service:write',
     scope: 'estate',
@@ -121,7 +121,7 @@ export const SERVICE_OPERATIONS = [
       },
     },
   }),
-  operation('GET /services', {
+  defineOperation('GET /services', {
     summary: 'Lists services',
     permission: 'estate:read',
     scope: 'estate',
@@ -129,14 +129,14 @@ export const SERVICE_OPERATIONS = [
     answer: zServicePage,
     example: { query: { limit: '100' } },
   }),
-  operation('GET /services/:id', {
+  defineOperation('GET /services/:id', {
     summary: 'Shows one service with its enrollments',
     permission: 'estate:read',
     scope: 'estate',
     answer: zServiceView,
     example: { params: { id: 'shop' } },
   }),
-  operation('PUT /services/:id', {
+  defineOperation('PUT /services/:id', {
     summary: 'Changes the event types of a service',
     permission: 'service:write',
     scope: 'estate',
@@ -152,20 +152,20 @@ export const SERVICE_OPERATIONS = [
       },
     },
   }),
-  operation('DELETE /services/:id', {
+  defineOperation('DELETE /services/:id', {
     summary: 'Deletes a service and immediately revokes its identities',
     permission: 'service:write',
     scope: 'estate',
     ifMatch: '/services/:id',
     example: { params: { id: 'shop' } },
   }),
-  operation('POST /services/:id/enrolments', {
+  defineOperation('POST /services/:id/enrolments', {
     summary: "Creates a one-time token that one of the service's hosts can exchange for its identity",
     permission: 'service:write',
     scope: 'estate',
     idempotency: 'refused',
-    body: zEnrolmentCreate,
-    answer: zEnrolment,
+    body: zEnrollmentCreate,
+    answer: zEnrollment,
     status: 201,
     fields: { expires_in_s: 'Seconds until the one-time token expires.' },
     example: {
@@ -174,7 +174,7 @@ export const SERVICE_OPERATIONS = [
       keep: { service_enrolment_token: 'token', enrolment: 'id' },
     },
   }),
-  operation('POST /services/:id/trusts', {
+  defineOperation('POST /services/:id/trusts', {
     summary:
       'Enrolls every host that presents a matching platform token, such as that of a Kubernetes service account',
     permission: 'service:write',
@@ -197,13 +197,13 @@ export const SERVICE_OPERATIONS = [
       },
     },
   }),
-  operation('DELETE /services/:id/enrolments/:sid', {
+  defineOperation('DELETE /services/:id/enrolments/:sid', {
     summary: "Immediately revokes one host's identity",
     permission: 'service:write',
     scope: 'estate',
     example: { params: { id: 'shop', sid: '$enrolment' } },
   }),
-  operation('POST /events', {
+  defineOperation('POST /events', {
     summary:
       'Publishes an event in this short form, or CloudEvents in structured, binary or batched mode. Returns 200 if the events were already stored',
     permission: 'event:publish',

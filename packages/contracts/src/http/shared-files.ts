@@ -3,7 +3,7 @@ import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId } from '../names.ts';
 import { secretField, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 
 /** Holds the encrypted pieces of files shared between minions, and each source's file list. Every message expires. */
 export const SHARED_FILES_STREAM = 'SHARED_FILES';
@@ -39,7 +39,7 @@ const zSharedFileRequest = z.strictObject({
   target: zMinionId,
   name: zName,
 });
-export type WantedFile = z.infer<typeof zSharedFileRequest>;
+export type SharedFileRequest = z.infer<typeof zSharedFileRequest>;
 
 const MASTER_OPERATION = {
   permission: 'identity:minions',
@@ -67,7 +67,7 @@ const MAC = '5e'.repeat(32);
 
 /** A master calls these on behalf of a minion after verifying the minion's signature. */
 export const SHARED_FILE_OPERATIONS = [
-  operation('POST /shared-files', {
+  defineOperation('POST /shared-files', {
     ...MASTER_OPERATION,
     summary: "Starts uploading a file from one minion to another, and returns the file's key",
     idempotency: 'refused',
@@ -79,7 +79,7 @@ export const SHARED_FILE_OPERATIONS = [
       body: { ...FILE, size: 2, ttl_s: 3600, signed_at_ms: 1767225600000, fingerprint: MAC },
     },
   }),
-  operation('PUT /shared-files/:id/pieces/:index', {
+  defineOperation('PUT /shared-files/:id/pieces/:index', {
     ...MASTER_OPERATION,
     summary: 'Stores one encrypted piece of a shared file',
     params: zPiecePath,
@@ -90,14 +90,14 @@ export const SHARED_FILE_OPERATIONS = [
       body: { source: FILE.source, data: 'q83vEjRWeJCrze8SNFZ4kKvN' },
     },
   }),
-  operation('POST /shared-files/:id/finish', {
+  defineOperation('POST /shared-files/:id/finish', {
     ...MASTER_OPERATION,
     summary: 'Finishes an upload. The file replaces any previous file with the same name',
     params: zFilePath,
     body: z.strictObject({ source: zMinionId, mac: zMac }),
     example: { ...REFUSED_EXAMPLE, params: { id: PIECE.id }, body: { source: FILE.source, mac: MAC } },
   }),
-  operation('POST /shared-files/open', {
+  defineOperation('POST /shared-files/open', {
     ...MASTER_OPERATION,
     summary: "Returns a shared file's details and key to the target's master",
     idempotency: 'refused',
@@ -105,7 +105,7 @@ export const SHARED_FILE_OPERATIONS = [
     answer: z.strictObject({ id: z.string(), key: secretField(z.string()), size: int(), mac: zMac }),
     example: { ...REFUSED_EXAMPLE, body: FILE },
   }),
-  operation('GET /shared-files/:id/pieces/:index', {
+  defineOperation('GET /shared-files/:id/pieces/:index', {
     ...MASTER_OPERATION,
     summary: 'Returns one encrypted piece of a shared file',
     params: zPiecePath,

@@ -3,7 +3,7 @@ import { int } from '../bus/codec.ts';
 import { zCiRuleName } from '../identity/sign-in-settings.ts';
 import { LIMITS } from '../limits.ts';
 import { secretField } from './common.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { zTokenCreated } from './tokens.ts';
 
 /** RFC 7636. The challenge is the SHA-256 of the verifier, as base64url. */
@@ -73,7 +73,7 @@ export type SignInPending = z.infer<typeof zSignInPending>;
 const CHALLENGE_DESCRIPTION = 'The SHA-256 hash of the PKCE verifier, in base64url.';
 
 export const SIGN_IN_OPERATIONS = [
-  operation('GET /sign-in', {
+  defineOperation('GET /sign-in', {
     summary: 'Shows the available sign-in methods, and where to send a browser',
     permission: 'anonymous',
     scope: 'none',
@@ -86,7 +86,7 @@ export const SIGN_IN_OPERATIONS = [
       code_challenge: CHALLENGE_DESCRIPTION,
     },
   }),
-  operation('POST /sign-in/device', {
+  defineOperation('POST /sign-in/device', {
     summary: 'Starts a sign-in with a code that the user enters on another device',
     permission: 'anonymous',
     scope: 'none',
@@ -96,7 +96,7 @@ export const SIGN_IN_OPERATIONS = [
     fields: { code_challenge: CHALLENGE_DESCRIPTION },
     example: { body: { code_challenge: 'E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM' }, refused: 409 },
   }),
-  operation('POST /sign-in', {
+  defineOperation('POST /sign-in', {
     summary:
       "Exchanges an issuer's response for a short-lived API token. Returns 202 while a device code is pending",
     permission: 'anonymous',
@@ -115,7 +115,7 @@ export const SIGN_IN_OPERATIONS = [
     },
     example: { body: { ci: 'estate', token: 'eyJ…' }, refused: 409 },
   }),
-  operation('DELETE /sign-in', {
+  defineOperation('DELETE /sign-in', {
     summary: 'Signs the caller out',
     permission: 'self:read',
     scope: 'none',

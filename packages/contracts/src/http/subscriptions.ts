@@ -3,14 +3,14 @@ import { int, zValue } from '../bus/codec.ts';
 import { zEventPattern } from '../events/patterns.ts';
 import { documentedAs, schemaRef } from '../json-schema.ts';
 import { LIMITS } from '../limits.ts';
-import { pageOf, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
-import { operation } from './operation.ts';
-import { zScope } from './tokens.ts';
+import { pageSchema, secretField, zPageQuery, zTime, zTimeInput, zWarnings } from './common.ts';
+import { defineOperation } from './operation.ts';
+import { zRoleScope } from './tokens.ts';
 
 /** The events that a service receives, and how they are delivered. */
 export const zSubscription = z.strictObject({
   events: z.array(zEventPattern).min(1).max(LIMITS.patternsPerSubscription),
-  scope: zScope.optional(),
+  scope: zRoleScope.optional(),
   webhook: z.string().max(2048).optional(),
 });
 export type Subscription = z.infer<typeof zSubscription>;
@@ -55,7 +55,7 @@ const deadLetterOperation = {
 };
 
 export const SUBSCRIPTION_OPERATIONS = [
-  operation('PUT /services/:id/subscription', {
+  defineOperation('PUT /services/:id/subscription', {
     summary: 'Sets which events a service receives, and resumes its webhook if it is paused',
     ...adminAccess,
     body: zSubscription,
@@ -68,54 +68,54 @@ export const SUBSCRIPTION_OPERATIONS = [
     ifMatch: '/services/:id',
     example: { params, body: { events: ['pillar.*', 'shop:order.*'] } },
   }),
-  operation('GET /services/:id/subscription', {
+  defineOperation('GET /services/:id/subscription', {
     summary: 'Shows a subscription and how many events are waiting in its inbox',
     permission: 'estate:read',
     scope: 'estate',
     answer: zSubscriptionState,
     example: { params },
   }),
-  operation('DELETE /services/:id/subscription', {
+  defineOperation('DELETE /services/:id/subscription', {
     summary: 'Ends a subscription, and deletes its waiting events and dead letters',
     ...adminAccess,
     ifMatch: '/services/:id',
     example: { params },
   }),
-  operation('POST /services/:id/webhook-secret', {
+  defineOperation('POST /services/:id/webhook-secret', {
     summary: "Shows the secret that signs the requests to a service's webhook",
     ...adminAccess,
     idempotency: 'refused',
     answer: z.strictObject({ secret: secretField(z.string()) }),
     example: { params },
   }),
-  operation('GET /services/:id/dead-letters', {
+  defineOperation('GET /services/:id/dead-letters', {
     summary: 'Lists the events that a subscriber failed to acknowledge after all attempts',
     ...adminAccess,
     query: zPageQuery,
-    answer: pageOf(zDeadEvent),
+    answer: pageSchema(zDeadEvent),
     example: { params },
   }),
-  operation('POST /services/:id/dead-letters/replay', {
+  defineOperation('POST /services/:id/dead-letters/replay', {
     summary: 'Redelivers dead letters to their subscriber',
     ...deadLetterOperation,
   }),
-  operation('POST /services/:id/dead-letters/discard', {
+  defineOperation('POST /services/:id/dead-letters/discard', {
     summary: "Deletes a subscriber's dead letters",
     ...deadLetterOperation,
     audited: { verb: 'delete' },
   }),
-  operation('GET /events', {
+  defineOperation('GET /events', {
     summary: 'Lists stored events, oldest first. An empty page can still have a `next_cursor`',
     ...adminAccess,
     query: zPageQuery.extend({ match: zEventPattern.optional(), since: zTimeInput.optional() }),
-    answer: pageOf(zStoredEvent),
+    answer: pageSchema(zStoredEvent),
     fields: {
       match: 'A pattern such as `pillar.*` or `shop:*`. Default: `*:*`, the events of all services.',
       since: 'Only events stored at this time or later.',
     },
     example: { query: { match: 'pillar.*' } },
   }),
-  operation('POST /events/next', {
+  defineOperation('POST /events/next', {
     summary: "Fetches the calling service's next events. They are redelivered unless they are acknowledged",
     ...subscriberAccess,
     body: z
@@ -133,7 +133,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     },
     example: { bearer: '$service_token', body: { limit: 10, wait_s: 1 } },
   }),
-  operation('POST /events/ack', {
+  defineOperation('POST /events/ack', {
     summary: 'Acknowledges events so that they are not redelivered',
     ...subscriberAccess,
     body: z.strictObject({ receipts: z.array(zReceipt).max(LIMITS.eventsPerRequest) }),

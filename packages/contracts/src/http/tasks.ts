@@ -4,9 +4,9 @@ import { ERROR_CODES } from '../errors.ts';
 import { zIdentityBlock } from '../identity/workload.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zTemplateId } from '../names.ts';
-import { pageOf, zCursor, zPageLimitText, zTime } from './common.ts';
+import { pageSchema, zCursor, zPageLimitText, zTime } from './common.ts';
 import { zIdentityToken } from './identity.ts';
-import { operation } from './operation.ts';
+import { defineOperation } from './operation.ts';
 import { zNamedValues, zPillarNames } from './templates.ts';
 
 export const TASK_STATE_NAMES = ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const;
@@ -73,7 +73,7 @@ export const zTaskCreated = zTaskDetail.extend({
   /** Why no identity was issued, or null if one was. */
   identity_refused: z.strictObject({ code: z.enum(ERROR_CODES), detail: z.string() }).nullable(),
 });
-export const zTaskPage = pageOf(zTaskView);
+export const zTaskPage = pageSchema(zTaskView);
 
 export const zTaskQuery = z.strictObject({
   state: zTaskState.optional(),
@@ -85,7 +85,7 @@ export const zTaskQuery = z.strictObject({
 export const zTaskStateChange = z.strictObject({ state: zTaskState });
 
 export const TASK_OPERATIONS = [
-  operation('POST /tasks', {
+  defineOperation('POST /tasks', {
     summary: 'Creates a task with its pillars. Getting its `identity` also requires `secret:reveal`',
     permission: 'pillar:write',
     scope: 'target',
@@ -114,7 +114,7 @@ export const TASK_OPERATIONS = [
       keep: { task: 'id', task_token: 'identity.token' },
     },
   }),
-  operation('GET /tasks', {
+  defineOperation('GET /tasks', {
     summary: 'Lists tasks, oldest first',
     permission: 'estate:read',
     scope: 'target',
@@ -126,14 +126,14 @@ export const TASK_OPERATIONS = [
     },
     example: { query: { state: 'created', tpl_id: 'deploy' } },
   }),
-  operation('GET /tasks/:task_id', {
+  defineOperation('GET /tasks/:task_id', {
     summary: 'Shows one task and the names of its pillars',
     permission: 'estate:read',
     scope: 'target',
     answer: zTaskDetail,
     example: { params: { task_id: '$task' }, keep: { task_pillar: 'pillars.0.pid' } },
   }),
-  operation('POST /tasks/:task_id/state', {
+  defineOperation('POST /tasks/:task_id/state', {
     summary: 'Sets the state of a task',
     permission: 'pillar:write',
     scope: 'target',
@@ -146,14 +146,14 @@ export const TASK_OPERATIONS = [
       body: { state: 'succeeded' },
     },
   }),
-  operation('DELETE /tasks/:task_id', {
+  defineOperation('DELETE /tasks/:task_id', {
     summary: 'Deletes a task that has ended or expired, with its pillars',
     permission: 'pillar:write',
     scope: 'target',
     ifMatch: '/tasks/:task_id',
     example: { params: { task_id: '$task' } },
   }),
-  operation('POST /tasks/:task_id/token', {
+  defineOperation('POST /tasks/:task_id/token', {
     summary: 'Creates another token for a task that has not ended. Also requires `pillar:write`',
     permission: 'secret:reveal',
     scope: 'target',

@@ -3,8 +3,8 @@ import { int, zValue } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zNewTemplateId, zPillarName } from '../names.ts';
 import { zCollectionName } from './collections.ts';
-import { pageOf, secretField, secretIfRefused, zPageQuery, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, secretField, secretIfRefused, zPageQuery, zTime } from './common.ts';
+import { defineOperation } from './operation.ts';
 import { zPillarView } from './pillars.ts';
 
 const zTemplateName = zCollectionName;
@@ -29,9 +29,9 @@ export const zTemplateView = z.strictObject({
   clock: int(),
   etag: z.string(),
 });
-export const zTemplatePage = pageOf(zTemplateView);
+export const zTemplatePage = pageSchema(zTemplateView);
 
-export const zWithDefaults = z.strictObject({
+export const zTemplateWithDefaults = z.strictObject({
   id: z.string(),
   name: z.string(),
   /** The template's schema, with the caller's saved values filled in as `default`s. */
@@ -81,7 +81,7 @@ export const zDefaultsPut = z.strictObject({
 export const zDefaultsView = z.strictObject({ items: z.array(zPillarView) });
 
 export const TEMPLATE_OPERATIONS = [
-  operation('POST /tasks/templates', {
+  defineOperation('POST /tasks/templates', {
     summary: 'Creates a task template',
     permission: 'pillar:write',
     scope: 'target',
@@ -103,7 +103,7 @@ export const TEMPLATE_OPERATIONS = [
       },
     },
   }),
-  operation('GET /tasks/templates', {
+  defineOperation('GET /tasks/templates', {
     summary: 'Lists task templates',
     permission: 'estate:read',
     scope: 'target',
@@ -111,7 +111,7 @@ export const TEMPLATE_OPERATIONS = [
     query: zPageQuery,
     answer: zTemplatePage,
   }),
-  operation('GET /tasks/templates/:tpl_id', {
+  defineOperation('GET /tasks/templates/:tpl_id', {
     summary: 'Shows one task template',
     permission: 'estate:read',
     scope: 'target',
@@ -119,7 +119,7 @@ export const TEMPLATE_OPERATIONS = [
     answer: zTemplateView,
     example: { params: { tpl_id: 'deploy' } },
   }),
-  operation('PUT /tasks/templates/:tpl_id', {
+  defineOperation('PUT /tasks/templates/:tpl_id', {
     summary: 'Changes a task template',
     permission: 'pillar:write',
     scope: 'target',
@@ -140,7 +140,7 @@ export const TEMPLATE_OPERATIONS = [
       },
     },
   }),
-  operation('DELETE /tasks/templates/:tpl_id', {
+  defineOperation('DELETE /tasks/templates/:tpl_id', {
     summary: "Deletes a template that has no running tasks, along with every user's saved defaults",
     permission: 'pillar:write',
     scope: 'target',
@@ -148,15 +148,15 @@ export const TEMPLATE_OPERATIONS = [
     ifMatch: '/tasks/templates/:tpl_id',
     example: { params: { tpl_id: 'deploy' } },
   }),
-  operation('GET /tasks/template/:tpl_id/with-defaults', {
+  defineOperation('GET /tasks/template/:tpl_id/with-defaults', {
     summary: "Shows the template's schema with the caller's saved defaults",
     permission: 'estate:read',
     scope: 'target',
     audited: { resource: 'tasktemplates', subresource: 'with-defaults' },
-    answer: zWithDefaults,
+    answer: zTemplateWithDefaults,
     example: { params: { tpl_id: 'deploy' } },
   }),
-  operation('GET /tasks/template/:tpl_id/defaults', {
+  defineOperation('GET /tasks/template/:tpl_id/defaults', {
     summary: "Shows the caller's saved defaults",
     permission: 'estate:read',
     scope: 'target',
@@ -164,7 +164,7 @@ export const TEMPLATE_OPERATIONS = [
     answer: zDefaultsView,
     example: { params: { tpl_id: 'deploy' } },
   }),
-  operation('PUT /tasks/template/:tpl_id/defaults', {
+  defineOperation('PUT /tasks/template/:tpl_id/defaults', {
     summary: "Saves or removes the caller's defaults",
     permission: 'pillar:write',
     scope: 'target',

@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { int } from '../bus/codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zPillarName, zTgtType, zUserSub } from '../names.ts';
-import { pageOf, secretField, zPageQuery, zTime } from './common.ts';
-import { operation } from './operation.ts';
+import { pageSchema, secretField, zPageQuery, zTime } from './common.ts';
+import { defineOperation } from './operation.ts';
 import { ROLES } from './roles.ts';
 
 export const zRole = z.enum(ROLES, `must be one of ${ROLES.join(', ')}`);
@@ -30,8 +30,8 @@ const SCOPE_FIELDS = {
   name_prefixes: scopeList(zPillarName, 'name_prefixes'),
 };
 /** A scope without its role, as crypto-kms stores it for a token that can reveal secrets. */
-export const zScope = z.strictObject(SCOPE_FIELDS);
-export type Scope = z.infer<typeof zScope>;
+export const zRoleScope = z.strictObject(SCOPE_FIELDS);
+export type RoleScope = z.infer<typeof zRoleScope>;
 
 /**
  * A role limited to the pillars that match all of the given fields. `collections` includes descendants, and
@@ -69,7 +69,7 @@ export const TOKEN_IDENTITY_FIELDS = {
 };
 
 /** Returns the audit record annotations that identify the person or job behind a token. */
-export function identityNotes(caller: {
+export function buildIdentityAnnotations(caller: {
   identity?: SignInIdentity | undefined;
   madeBy?: SignInIdentity | undefined;
 }): Record<string, string> {
@@ -136,7 +136,7 @@ export const zTokenView = z.strictObject({
 
 /** Includes the token itself, which is shown once. Only its hash is stored. */
 export const zTokenCreated = zTokenView.extend({ token: secretField(z.string()) });
-export const zTokenPage = pageOf(zTokenView);
+export const zTokenPage = pageSchema(zTokenView);
 
 const zJti = z.string().min(1, 'jti is empty').max(512, 'jti is too long');
 
@@ -164,10 +164,10 @@ const zRevocationCreated = zRevocationView.extend({
   /** The valid API tokens that have the user's name or that the user created. They keep working until deleted. */
   api_tokens: z.array(zTokenView).optional(),
 });
-export const zRevocationPage = pageOf(zRevocationView);
+export const zRevocationPage = pageSchema(zRevocationView);
 
 export const TOKEN_OPERATIONS = [
-  operation('POST /tokens', {
+  defineOperation('POST /tokens', {
     summary: 'Creates an API token, which is shown only once',
     permission: 'token:write',
     scope: 'estate',
@@ -193,7 +193,7 @@ export const TOKEN_OPERATIONS = [
       keep: { token: 'id' },
     },
   }),
-  operation('GET /tokens', {
+  defineOperation('GET /tokens', {
     summary: 'Lists API tokens and sign-ins, without their secrets',
     permission: 'token:read',
     scope: 'estate',
@@ -201,14 +201,14 @@ export const TOKEN_OPERATIONS = [
     query: zPageQuery,
     answer: zTokenPage,
   }),
-  operation('DELETE /tokens/:id', {
+  defineOperation('DELETE /tokens/:id', {
     summary:
       'Revokes an API token immediately. An admin token can be revoked only if another valid one exists',
     permission: 'token:write',
     scope: 'estate',
     example: { params: { id: '$token' } },
   }),
-  operation('POST /revocations', {
+  defineOperation('POST /revocations', {
     summary: "Revokes one token from the OpenID Connect issuer, or all of a user's tokens so far",
     permission: 'token:write',
     scope: 'estate',
@@ -221,7 +221,7 @@ export const TOKEN_OPERATIONS = [
     },
     example: { body: { sub: 'ann' }, keep: { revocation_token: 'id' } },
   }),
-  operation('GET /revocations', {
+  defineOperation('GET /revocations', {
     summary: 'Lists revocations',
     permission: 'token:read',
     scope: 'estate',
@@ -229,7 +229,7 @@ export const TOKEN_OPERATIONS = [
     query: zPageQuery,
     answer: zRevocationPage,
   }),
-  operation('DELETE /revocations/:id', {
+  defineOperation('DELETE /revocations/:id', {
     summary: 'Deletes a revocation',
     permission: 'token:write',
     scope: 'estate',

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 
 /** A host's long-lived key: its enrollment ID, followed by its own secret or a token from a trusted platform. */
-export const HOST_KEY = /^colk_([A-Za-z0-9-]{16,64})_([A-Za-z0-9._-]{32,8192})$/u;
+export const HOST_KEY_PATTERN = /^colk_([A-Za-z0-9-]{16,64})_([A-Za-z0-9._-]{32,8192})$/u;
 
-export function hostKey(sid: string, proof: string): string {
+export function formatHostKey(sid: string, proof: string): string {
   return `colk_${sid}_${proof}`;
 }
 

@@ -14,7 +14,7 @@ export const ISSUER_ADVICE =
   'Check its address in sign_in, and that pillar-api and crypto-kms can reach it (docs/security/sign-in.md#reach-the-issuer).';
 
 /** Lists each distinct fault after the processes that see it. */
-export function describeIssuerFaults(failing: readonly IssuerState[]): string {
+export function describeIssuerFailures(failing: readonly IssuerState[]): string {
   const descriptions = Array.from(
     Map.groupBy(failing, ({ fault }) => fault),
     ([failure, states]) => {

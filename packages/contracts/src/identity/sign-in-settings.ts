@@ -1,6 +1,6 @@
 // The `sign_in` block of colonnade.yaml, which is also the content of SIGN_IN_FILE.
 import { z } from 'zod';
-import { zRole, zScope } from '../http/tokens.ts';
+import { zRole, zRoleScope } from '../http/tokens.ts';
 import { LIMITS } from '../limits.ts';
 
 /** Coerces its input, because colonnade.yaml yields every scalar as a string, while SIGN_IN_FILE has JSON types. */
@@ -26,15 +26,15 @@ const zText = z.string().min(1, 'is empty');
  */
 const zLifetimeSeconds = wholeNumber(900, 86_400);
 
-const zRoleAssignment = z.strictObject({ role: zRole, ...zScope.shape });
+const zRoleAssignment = z.strictObject({ role: zRole, ...zRoleScope.shape });
 /** A role, for the whole estate or in a scope. */
-export type RoleLine = z.infer<typeof zRoleAssignment>;
+export type RoleAssignment = z.infer<typeof zRoleAssignment>;
 
-export function isForWholeEstate({ tgt_types, collections, name_prefixes }: RoleLine): boolean {
+export function isForWholeEstate({ tgt_types, collections, name_prefixes }: RoleAssignment): boolean {
   return tgt_types === undefined && collections === undefined && name_prefixes === undefined;
 }
 
-const hasValidScope = (assignment: RoleLine) =>
+const hasValidScope = (assignment: RoleAssignment) =>
   isForWholeEstate(assignment) || !['admin', 'auditor'].includes(assignment.role);
 const NO_SCOPE_MESSAGE = 'admin and auditor roles cannot have a scope: they always apply to the whole estate';
 

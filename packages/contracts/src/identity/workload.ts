@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { batchOf, defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
-import { defineGranted, zGrant } from '../kms/grant.ts';
+import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
+import { defineGrantedEndpoint, zGrant } from '../kms/grant.ts';
 import { zOpenContext } from '../kms/kms.ts';
 import { zMasterId, zMinionId, zTaskId, zTemplateId, zUserSub } from '../names.ts';
 import { minionEnv, type ParsedEnv, parseEnv, taskEnv, taskTemplateEnv } from '../pillars/pillarenv.ts';
-import { HOST_KEY, zHostSecret, zPlatformTrust } from './host-keys.ts';
+import { HOST_KEY_PATTERN, zHostSecret, zPlatformTrust } from './host-keys.ts';
 
 /**
  * The `typ` header of a workload's token, so that no other token from the same issuer can pass for one (RFC 8725,
@@ -39,7 +39,7 @@ export const JWKS_TRUST_MS = 5 * 60_000;
  * How long a client may cache keys that it fetched over HTTP. A new key is not used for signing until it has been
  * published for longer than any client or service caches keys.
  */
-export const JWKS_KEEP_S = 30;
+export const JWKS_CLIENT_CACHE_S = 30;
 
 export const zServiceName = z
   .string()
@@ -102,7 +102,7 @@ export function workloadSubject(workload: Workload): string {
  * The scopes whose pillars a workload may read, including secrets. A task gets its own scope and its owner's saved
  * defaults for the template. A minion gets its own scope. A master has none, and must name a minion.
  */
-export function ownScopes(
+export function listWorkloadScopes(
   workload: Workload,
 ): readonly { tgtType: 'task' | 'task_tpl' | 'minion'; tgtId: string; pillarenv: string }[] {
   switch (workload.kind) {
@@ -129,11 +129,11 @@ export function ownScopes(
  * Whether a workload may read a stored pillar: one in its own scopes or, for a master, in the scope of any of its
  * minions.
  */
-export function isOwnScope(
+export function isWorkloadScope(
   workload: Workload,
   context: { tgt_type: string; tgt_id: string; pillarenv: string },
 ): boolean {
-  if (ownScopes(workload).some((scope) => isSameScope(scope, context))) return true;
+  if (listWorkloadScopes(workload).some((scope) => isSameScope(scope, context))) return true;
   if (workload.kind !== 'master' || context.tgt_type !== 'minion') return false;
   const env: ParsedEnv = parseEnv(context.pillarenv);
   return env.kind === 'minion' && env.master === workload.master && env.minionId === context.tgt_id;
@@ -159,8 +159,8 @@ const zIssuedToken = z.strictObject({
 });
 
 /** Issues a task's identity. The user who signed the grant becomes its owner. */
-export const kmsIssueTask = defineGranted({
-  subject: subjectOf('kms', 'identity-task.api'),
+export const kmsIssueTask = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'identity-task.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -182,7 +182,7 @@ export const zAudience = z
  * master gets the identity of one of its minions.
  */
 export const kmsRenewWorkload = defineEndpoint({
-  subject: subjectOf('kms', 'identity-renew.api'),
+  subject: buildSubject('kms', 'identity-renew.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -218,8 +218,8 @@ export const zTaskDelivery = z.strictObject({
 export type TaskDelivery = z.output<typeof zTaskDelivery>;
 
 /** Allows masters to fetch a task's tokens for its minions. Requires a grant from the task's creator. */
-export const kmsPermitDelivery = defineGranted({
-  subject: subjectOf('kms', 'delivery-permit.api'),
+export const kmsPermitDelivery = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'delivery-permit.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'task.issue',
@@ -229,7 +229,7 @@ export const kmsPermitDelivery = defineGranted({
 
 /** Issues a live task's token to a master, provided that delivery was permitted. */
 export const kmsDeliverTask = defineEndpoint({
-  subject: subjectOf('kms', 'delivery-use.api'),
+  subject: buildSubject('kms', 'delivery-use.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -237,13 +237,13 @@ export const kmsDeliverTask = defineEndpoint({
   response: zIssuedToken,
 });
 
-export const ENROLMENT_TOKEN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9_-]{43})$/u;
+export const ENROLLMENT_TOKEN_PATTERN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9_-]{43})$/u;
 /** The maximum lifetime of a one-time token. */
-export const ENROLMENT_LIFETIME_MAX_S = 7 * 86_400;
+export const ENROLLMENT_LIFETIME_MAX_S = 7 * 86_400;
 
 /** Creates a one-time token. Requires an admin's grant. The token is shown once, and only its hash is stored. */
-export const kmsMakeEnrolment = defineGranted({
-  subject: subjectOf('kms', 'enrolment-make.api'),
+export const kmsCreateEnrollment = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'enrolment-make.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -252,7 +252,7 @@ export const kmsMakeEnrolment = defineGranted({
     grant: zGrant,
     workload: zWorkload,
     sid: zSid,
-    lifetime_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }),
+    lifetime_s: int({ min: 60, max: ENROLLMENT_LIFETIME_MAX_S }),
     /**
      * Lets any host with a matching platform token enroll, until the enrollment is revoked. In the response, `token` is
      * then the prefix of the host key, and the expiry is 0.
@@ -266,13 +266,13 @@ export const kmsMakeEnrolment = defineGranted({
  * Exchanges a one-time token for a host's first identity. A host that sends `secret` also gets a long-lived key, and
  * can retry the request.
  */
-export const kmsEnrol = defineEndpoint({
-  subject: subjectOf('kms', 'enrolment-use.api'),
+export const kmsEnroll = defineEndpoint({
+  subject: buildSubject('kms', 'enrolment-use.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
-    token: z.string().regex(ENROLMENT_TOKEN, 'is not a one-time token'),
+    token: z.string().regex(ENROLLMENT_TOKEN_PATTERN, 'is not a one-time token'),
     secret: zHostSecret.optional(),
   }),
   response: zIssuedToken.extend({ workload: zWorkload }),
@@ -280,11 +280,11 @@ export const kmsEnrol = defineEndpoint({
 
 /** Exchanges a host's long-lived key for a token. */
 export const kmsUseHostKey = defineEndpoint({
-  subject: subjectOf('kms', 'host-key-use.api'),
+  subject: buildSubject('kms', 'host-key-use.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is not a host key') }),
+  request: z.strictObject({ key: z.string().regex(HOST_KEY_PATTERN, 'is not a host key') }),
   response: zIssuedToken.extend({ workload: zWorkload }),
 });
 
@@ -292,15 +292,15 @@ export const kmsUseHostKey = defineEndpoint({
  * Decrypts secrets for a workload, authorized by its own token. The KMS checks the signature, state and scope itself.
  */
 export const kmsOpenForWorkload = defineEndpoint({
-  subject: subjectOf('kms', 'open.workload'),
+  subject: buildSubject('kms', 'open.workload'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
     token: zWorkloadToken,
-    items: batchOf(z.strictObject({ context: zOpenContext, enc: zValue })),
+    items: batchSchema(z.strictObject({ context: zOpenContext, enc: zValue })),
   }),
-  response: z.strictObject({ items: z.array(itemResult(zValue)) }),
+  response: z.strictObject({ items: z.array(itemResultSchema(zValue)) }),
 });
 
 export const WORKLOAD_ENDPOINTS = [
@@ -308,8 +308,8 @@ export const WORKLOAD_ENDPOINTS = [
   kmsRenewWorkload,
   kmsPermitDelivery,
   kmsDeliverTask,
-  kmsMakeEnrolment,
-  kmsEnrol,
+  kmsCreateEnrollment,
+  kmsEnroll,
   kmsUseHostKey,
   kmsOpenForWorkload,
 ] as const;

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
-import { defineGranted, zGrant } from './grant.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
+import { defineGrantedEndpoint, zGrant } from './grant.ts';
 
 /** The endpoints for crypto-kms's certificate authorities. They never expose a private key. */
 
@@ -41,7 +41,7 @@ export type Authority = z.output<typeof zAuthority>;
 
 /** Lists the CAs, sorted by name. */
 export const kmsListAuthorities = defineEndpoint({
-  subject: subjectOf('kms', 'authorities-list.api'),
+  subject: buildSubject('kms', 'authorities-list.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({}),
@@ -49,8 +49,8 @@ export const kmsListAuthorities = defineEndpoint({
 });
 
 /** Creates a CA. Requires an admin's grant for exactly these names. */
-export const kmsCreateAuthority = defineGranted({
-  subject: subjectOf('kms', 'authorities-create.api'),
+export const kmsCreateAuthority = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'authorities-create.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'authority.create',
@@ -62,8 +62,8 @@ export const kmsCreateAuthority = defineGranted({
  * Performs the rotation step that follows `step`. Requires an admin's grant. Repeating the request fails with
  * `conflict`.
  */
-export const kmsRotateAuthority = defineGranted({
-  subject: subjectOf('kms', 'authorities-rotate.api'),
+export const kmsRotateAuthority = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'authorities-rotate.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'authority.rotate',

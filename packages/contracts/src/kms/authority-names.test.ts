@@ -1,15 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minionEnv } from '../pillars/pillarenv.ts';
-import { allowedNames } from './authority-names.ts';
+import { resolveCertificateNames } from './authority-names.ts';
 
 const ca = { name: 'internal', hosts: ['east/*.example', 'lab/*'], names: ['*.svc.example', '10.0.*.1'] };
 const minionContext = (master: string, id: string) => ({ pillarenv: minionEnv(id, master) });
 
 test("a certificate may carry its own minion's ID and names that the CA allows", () => {
-  assert.deepEqual(allowedNames(ca, undefined, minionContext('east', 'web.example')), ['web.example']);
+  assert.deepEqual(resolveCertificateNames(ca, undefined, minionContext('east', 'web.example')), [
+    'web.example',
+  ]);
   const names = ['DB.svc.example', '10.0.7.1'];
-  assert.deepEqual(allowedNames(ca, names, { pillarenv: 'base' }), names);
+  assert.deepEqual(resolveCertificateNames(ca, names, { pillarenv: 'base' }), names);
 });
 
 for (const [label, names, context, message] of [
@@ -26,4 +28,4 @@ for (const [label, names, context, message] of [
   ['an id that is a wildcard', undefined, minionContext('lab', '*.example'), /wildcard/u],
   ['no name', undefined, { pillarenv: 'base' }, /needs names/u],
 ] as const)
-  test(`rejects ${label}`, () => assert.throws(() => allowedNames(ca, names, context), message));
+  test(`rejects ${label}`, () => assert.throws(() => resolveCertificateNames(ca, names, context), message));

@@ -12,7 +12,7 @@ const HOST_NAME = /^(?=.{1,253}$)[\w-]{1,63}(?:\.[\w-]{1,63})*$/u;
  * @param requestedNames defaults to the minion's ID
  * @throws ColonnadeError `unprocessable`
  */
-export function allowedNames(
+export function resolveCertificateNames(
   { name: ca, hosts, names }: Pick<Authority, 'name' | 'hosts' | 'names'>,
   requestedNames: readonly string[] | undefined,
   { pillarenv }: Pick<OpenContext, 'pillarenv'>,

@@ -2,7 +2,7 @@
 // for every merge.
 import { z } from 'zod';
 import { int, writeJson } from '../bus/codec.ts';
-import { batchOf, defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
+import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
 import { kmsOpenForMerger, zOpenContext } from './kms.ts';
 
@@ -20,7 +20,7 @@ export type BundleLabel = z.output<typeof zBundleLabel>;
 
 /** Bundles secrets that share a scope and a key version. The response reveals nothing without the key. */
 export const kmsBundle = defineEndpoint({
-  subject: subjectOf('kms', 'bundle.merger'),
+  subject: buildSubject('kms', 'bundle.merger'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
@@ -34,20 +34,20 @@ export const kmsBundle = defineEndpoint({
  * independently.
  */
 export const kmsRelease = defineEndpoint({
-  subject: subjectOf('kms', 'release.merger'),
+  subject: buildSubject('kms', 'release.merger'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
   wire: { writeRequest: writeJson, writeResponse: writeJson },
   request: z.compile(
     z.strictObject({
-      askers: batchOf(z.strictObject({ token, master })),
-      bundles: batchOf(zBundleLabel),
-      merges: batchOf(
+      askers: batchSchema(z.strictObject({ token, master })),
+      bundles: batchSchema(zBundleLabel),
+      merges: batchSchema(
         z.strictObject({
           /** `asker` and `bundles` are indexes into the lists above. */
           asker: int({ min: 0 }),
-          bundles: batchOf(int({ min: 0 })),
+          bundles: batchSchema(int({ min: 0 })),
           minion_id,
           /** Used only in the audit record. */
           pillarenv: z.string(),
@@ -60,7 +60,7 @@ export const kmsRelease = defineEndpoint({
   ),
   response: z.compile(
     z.strictObject({
-      merges: z.array(itemResult(z.null())),
+      merges: z.array(itemResultSchema(z.null())),
       /** Base64 keys in the order of the bundles, with null for a bundle that no merge may use. */
       keys: z.array(z.string().nullable()),
     }),

@@ -1,7 +1,7 @@
 import { FIELD_ID } from '@colonnade/value/outline';
 import { z } from 'zod';
 import { zValue } from '../bus/codec.ts';
-import { batchOf, defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
+import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { zEnc } from '../pillars/enc.ts';
 import { zRecipe } from '../pillars/recipes.ts';
 import { zOpenContext } from './kms.ts';
@@ -14,11 +14,11 @@ const zKeptFields = z.strictObject({ enc: zValue, ids: z.array(zFieldId).min(1) 
  * `keep`, `also`, `set` and `generate`. No plaintext leaves crypto-kms, so no grant is needed.
  */
 export const kmsFields = defineEndpoint({
-  subject: subjectOf('kms', 'fields.api'),
+  subject: buildSubject('kms', 'fields.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
-    items: batchOf(
+    items: batchSchema(
       z.strictObject({
         context: zOpenContext,
         /** The stored `$enc`, and the IDs of the fields to keep. */
@@ -32,7 +32,7 @@ export const kmsFields = defineEndpoint({
   }),
   response: z.strictObject({
     /** `made` has an outline for each recipe, with public parts in plaintext and private parts as `!sealed`. */
-    items: z.array(itemResult(z.strictObject({ enc: zEnc, made: z.array(zValue) }))),
+    items: z.array(itemResultSchema(z.strictObject({ enc: zEnc, made: z.array(zValue) }))),
   }),
 });
 export type FieldsChange = z.output<typeof kmsFields.request>['items'][number];

@@ -1,19 +1,19 @@
 import { createHash, createHmac } from 'node:crypto';
 import { z } from 'zod';
 import { encode } from '../bus/codec.ts';
-import { defineEndpoint, type Endpoint, GRANT_ACTS, type GrantAct } from '../bus/endpoints.ts';
+import { defineEndpoint, type Endpoint, GRANT_ACTIONS, type GrantAction } from '../bus/endpoints.ts';
 
 export const GRANT_AUDIENCE = 'crypto-kms';
 export const GRANT_LIFETIME_S = 30;
 
 /**
  * The claims of a grant, which is a single-use (`jti`) HS256 JWT. Its `kid` is the ID of the user's API token, and its
- * key comes from `deriveGrantKey`. `res` ties the grant to one request; see `grantResource`.
+ * key comes from `deriveGrantKey`. `res` ties the grant to one request; see `computeGrantResource`.
  */
 export const zGrantClaims = z.object({
   aud: z.literal(GRANT_AUDIENCE),
   sub: z.string().min(1),
-  act: z.enum(GRANT_ACTS),
+  act: z.enum(GRANT_ACTIONS),
   res: z.string().min(1).max(8192),
   jti: z.string().min(16).max(64),
 });
@@ -22,16 +22,16 @@ export const zGrant = z.string().min(1).max(16384);
 export type GrantedEndpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = z.ZodType> = Endpoint<
   Req,
   Res
-> & { grant: GrantAct };
+> & { grant: GrantAction };
 
 /** Like `defineEndpoint`, for an endpoint whose request must carry a `grant`. */
-export function defineGranted<Req extends z.ZodType, Res extends z.ZodType>(
+export function defineGrantedEndpoint<Req extends z.ZodType, Res extends z.ZodType>(
   endpoint: Omit<GrantedEndpoint<Req, Res>, 'name'>,
 ): GrantedEndpoint<Req, Res> {
   return { ...defineEndpoint(endpoint), grant: endpoint.grant };
 }
 
-export type Ungranted<Req extends z.ZodType> = Omit<z.output<Req>, 'grant'>;
+export type RequestWithoutGrant<Req extends z.ZodType> = Omit<z.output<Req>, 'grant'>;
 
 /**
  * Derives the key that signs an API token's grants. This lets crypto-kms verify a grant without ever seeing the token,
@@ -47,9 +47,9 @@ export function deriveGrantKey(apiToken: string): Buffer {
  * cannot be used for another key or encrypted value, more permissions or a longer lifetime.
  * @param message any grant in it is ignored
  */
-export function grantResource<Req extends z.ZodType>(
+export function computeGrantResource<Req extends z.ZodType>(
   endpoint: Pick<GrantedEndpoint<Req>, 'subject' | 'request'>,
-  message: Ungranted<Req>,
+  message: RequestWithoutGrant<Req>,
 ): string {
   // The schema requires a grant, and any value will do.
   const request = { ...message, grant: '-' } as z.output<Req>;
@@ -62,7 +62,7 @@ export function grantResource<Req extends z.ZodType>(
 const API_TOKEN = /^col_([A-Za-z0-9]{8,32})_([A-Za-z0-9_-]{43})$/u;
 
 /** The public id of an API token `col_<id>_<43 base64url characters>`, or undefined when it is malformed. */
-export function apiTokenId(token: string): string | undefined {
+export function parseApiTokenId(token: string): string | undefined {
   return API_TOKEN.exec(token)?.[1];
 }
 
@@ -73,7 +73,7 @@ const ANY_TOKEN =
 /**
  * Masks tokens that ended up in the wrong place, such as a full API token given instead of its ID, or a JWT in a URL.
  */
-export function hideTokens(text: string): string {
+export function maskTokens(text: string): string {
   if (!/cole?_|eyJ/u.test(text)) return text;
   return text.replace(ANY_TOKEN, (_, id: string | undefined) => `${id ?? ''}*******`);
 }

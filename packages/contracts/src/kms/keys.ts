@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
-import { defineGranted, zGrant } from './grant.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
+import { defineGrantedEndpoint, zGrant } from './grant.ts';
 
 /** The endpoints for crypto-kms's keyring. They never expose key material. */
 
@@ -27,7 +27,7 @@ export const zKeyVersion = z.strictObject({
 
 /** Lists the keys by name. The list is empty if the KMS has no keyring. */
 export const kmsListKeys = defineEndpoint({
-  subject: subjectOf('kms', 'keys-list'),
+  subject: buildSubject('kms', 'keys-list'),
   server: 'crypto-kms',
   callers: ['pillar-api', 'operator'],
   request: z.strictObject({}),
@@ -44,8 +44,8 @@ export const kmsListKeys = defineEndpoint({
 });
 
 /** Creates the next version of a key. Requires an admin's grant for this key. */
-export const kmsRotateKey = defineGranted({
-  subject: subjectOf('kms', 'keys-rotate.api'),
+export const kmsRotateKey = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'keys-rotate.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'key.rotate',
@@ -60,8 +60,8 @@ const zKeyVersionRequest = z.strictObject({
 });
 
 /** Sets the oldest version of a key that can decrypt. Requires an admin's grant for this key and version. */
-export const kmsSetMinVersion = defineGranted({
-  subject: subjectOf('kms', 'keys-min-version.api'),
+export const kmsSetMinVersion = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'keys-min-version.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'key.min-version',
@@ -70,8 +70,8 @@ export const kmsSetMinVersion = defineGranted({
 });
 
 /** Schedules a barred version for permanent erasure. Requires an admin's grant for this key and version. */
-export const kmsDestroyKey = defineGranted({
-  subject: subjectOf('kms', 'keys-destroy.api'),
+export const kmsDestroyKey = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'keys-destroy.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'key.destroy',
@@ -80,8 +80,8 @@ export const kmsDestroyKey = defineGranted({
 });
 
 /** Restores a destroyed version, unless it has already been erased. */
-export const kmsUndestroyKey = defineGranted({
-  subject: subjectOf('kms', 'keys-undestroy.api'),
+export const kmsUndestroyKey = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'keys-undestroy.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'key.undestroy',

@@ -1,12 +1,12 @@
 import { VALUE_TYPES } from '@colonnade/value';
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { batchOf, defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
-import { zScope } from '../http/tokens.ts';
+import { batchSchema, buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
+import { zRoleScope } from '../http/tokens.ts';
 import { LIMITS } from '../limits.ts';
 import { zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
 import { zEnc } from '../pillars/enc.ts';
-import { defineGranted, zGrant } from './grant.ts';
+import { defineGrantedEndpoint, zGrant } from './grant.ts';
 import { openForMergerWire } from './open-wire.ts';
 
 const zPillarenv = z.string().min(1).max(1024);
@@ -28,16 +28,16 @@ const zItemContext = zOpenContext;
 const zStoredEnc = zValue;
 
 export const kmsSeal = defineEndpoint({
-  subject: subjectOf('kms', 'seal.api'),
+  subject: buildSubject('kms', 'seal.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: z.strictObject({ items: batchOf(z.strictObject({ context: zItemContext, value: zValue })) }),
-  response: z.strictObject({ items: z.array(itemResult(zEnc)) }),
+  request: z.strictObject({ items: batchSchema(z.strictObject({ context: zItemContext, value: zValue })) }),
+  response: z.strictObject({ items: z.array(itemResultSchema(zEnc)) }),
 });
 
 /** Reveals one secret. Requires a grant from the requesting user. */
-export const kmsOpenForApi = defineGranted({
-  subject: subjectOf('kms', 'open.api'),
+export const kmsOpenForApi = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'open.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -56,8 +56,8 @@ export const kmsOpenForApi = defineGranted({
  * Checks that a user-supplied `$enc` value decrypts under its exact AAD, without returning the plaintext. It needs a
  * reveal grant, because only users who can read secrets may store encrypted values.
  */
-export const kmsVerifyForApi = defineGranted({
-  subject: subjectOf('kms', 'verify.api'),
+export const kmsVerifyForApi = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'verify.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reveal',
@@ -70,16 +70,16 @@ export const kmsVerifyForApi = defineGranted({
  * The grant covers exactly these locations, in this order. The user must be allowed to read secrets, because a secret's
  * location determines who can read it.
  */
-export const kmsReseal = defineGranted({
-  subject: subjectOf('kms', 'reseal.api'),
+export const kmsReseal = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'reseal.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reseal',
   request: z.strictObject({
     grant: zGrant,
-    items: batchOf(z.strictObject({ from: zItemContext, to: zItemContext, enc: zStoredEnc })),
+    items: batchSchema(z.strictObject({ from: zItemContext, to: zItemContext, enc: zStoredEnc })),
   }),
-  response: z.strictObject({ items: z.array(itemResult(zEnc)) }),
+  response: z.strictObject({ items: z.array(itemResultSchema(zEnc)) }),
 });
 
 /**
@@ -87,11 +87,11 @@ export const kmsReseal = defineGranted({
  * altered. It needs no grant, since it moves nothing and shows nothing.
  */
 export const kmsCheck = defineEndpoint({
-  subject: subjectOf('kms', 'check.api'),
+  subject: buildSubject('kms', 'check.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: z.strictObject({ items: batchOf(z.strictObject({ context: zItemContext, enc: zStoredEnc })) }),
-  response: z.strictObject({ items: z.array(itemResult(z.strictObject({}))) }),
+  request: z.strictObject({ items: batchSchema(z.strictObject({ context: zItemContext, enc: zStoredEnc })) }),
+  response: z.strictObject({ items: z.array(itemResultSchema(z.strictObject({}))) }),
 });
 
 /**
@@ -99,16 +99,16 @@ export const kmsCheck = defineEndpoint({
  * content, so it needs no grant.
  */
 export const kmsTypes = defineEndpoint({
-  subject: subjectOf('kms', 'types.api'),
+  subject: buildSubject('kms', 'types.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   /** `field` selects one secret field by its ID. */
   request: z.strictObject({
-    items: batchOf(
+    items: batchSchema(
       z.strictObject({ context: zItemContext, enc: zStoredEnc, field: z.string().max(32).optional() }),
     ),
   }),
-  response: z.strictObject({ items: z.array(itemResult(z.enum(VALUE_TYPES))) }),
+  response: z.strictObject({ items: z.array(itemResultSchema(z.enum(VALUE_TYPES))) }),
 });
 
 /** The wrapped DEK, which is the only part of `$enc` that changes when the KEK does. */
@@ -123,16 +123,16 @@ const zWrapping = z.strictObject({
  * grant.
  */
 export const kmsRewrap = defineEndpoint({
-  subject: subjectOf('kms', 'rewrap.api'),
+  subject: buildSubject('kms', 'rewrap.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: z.strictObject({ items: batchOf(zWrapping.extend({ context: zItemContext })) }),
-  response: z.strictObject({ items: z.array(itemResult(zWrapping)) }),
+  request: z.strictObject({ items: batchSchema(zWrapping.extend({ context: zItemContext })) }),
+  response: z.strictObject({ items: z.array(itemResultSchema(zWrapping)) }),
 });
 
 /** Decrypts the secrets for one minion's merge, authorized by its master's token. */
 export const kmsOpenForMerger = defineEndpoint({
-  subject: subjectOf('kms', 'open.merger'),
+  subject: buildSubject('kms', 'open.merger'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-merger'],
@@ -140,15 +140,15 @@ export const kmsOpenForMerger = defineEndpoint({
     token: z.string().min(1).max(8192),
     master: zMasterId,
     minion_id: zMinionId,
-    items: batchOf(z.strictObject({ context: zItemContext, enc: zStoredEnc })),
+    items: batchSchema(z.strictObject({ context: zItemContext, enc: zStoredEnc })),
   }),
-  response: z.strictObject({ items: z.array(itemResult(zValue)) }),
+  response: z.strictObject({ items: z.array(itemResultSchema(zValue)) }),
   wire: openForMergerWire,
 });
 
 /** Computes the HMAC of a SHA-256 hash with a key that only the KMS has, to fingerprint idempotent requests. */
 export const kmsMac = defineEndpoint({
-  subject: subjectOf('kms', 'mac.api'),
+  subject: buildSubject('kms', 'mac.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({ sha256_hex: z.string().regex(/^[0-9a-f]{64}$/u) }),
@@ -158,8 +158,8 @@ export const kmsMac = defineEndpoint({
 /** `task` allows issuing task identities. */
 export const READER_RIGHTS = ['reveal', 'admin', 'task'] as const;
 /** Registers the grant key of a new API token. Requires an admin's grant. */
-export const kmsPutReader = defineGranted({
-  subject: subjectOf('kms', 'readers-put.api'),
+export const kmsPutReader = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'readers-put.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reader.put',
@@ -169,7 +169,7 @@ export const kmsPutReader = defineGranted({
     sub: z.string().min(1).max(128),
     rights: z.array(z.enum(READER_RIGHTS)).min(1),
     /** Limits `reveal` to these scopes. If omitted, it applies everywhere. */
-    reveal_scopes: z.array(zScope).min(1).max(LIMITS.scopedRoles).optional(),
+    reveal_scopes: z.array(zRoleScope).min(1).max(LIMITS.scopedRoles).optional(),
     grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
     /** Milliseconds since the epoch. */
     expires_at_ms: int({ min: 0 }).nullable(),
@@ -177,8 +177,8 @@ export const kmsPutReader = defineGranted({
   response: z.strictObject({}),
 });
 
-export const kmsDeleteReader = defineGranted({
-  subject: subjectOf('kms', 'readers-delete.api'),
+export const kmsDeleteReader = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'readers-delete.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'reader.delete',
@@ -188,7 +188,7 @@ export const kmsDeleteReader = defineGranted({
 
 /** Whether crypto-kms has read this token from its own BOOTSTRAP_TOKEN_FILE, and no admin has deleted it since. */
 export const kmsHasBootstrap = defineEndpoint({
-  subject: subjectOf('kms', 'readers-bootstrap.api'),
+  subject: buildSubject('kms', 'readers-bootstrap.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({ token_id: z.string().min(1).max(32) }),
@@ -221,8 +221,8 @@ export function masterSubject(master: string): string {
 }
 
 /** Issues a token for a logical master. It is returned once and never stored. */
-export const kmsIssueMaster = defineGranted({
-  subject: subjectOf('kms', 'identity-issue.api'),
+export const kmsIssueMaster = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'identity-issue.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
@@ -235,8 +235,8 @@ export const kmsIssueMaster = defineGranted({
   response: z.strictObject({ token: z.string(), jti: z.string(), expires_at_ms: int() }),
 });
 
-export const kmsRevokeIdentity = defineGranted({
-  subject: subjectOf('kms', 'identity-revoke.api'),
+export const kmsRevokeIdentity = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'identity-revoke.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'master.revoke',
@@ -283,7 +283,7 @@ export type PublicJwk = z.output<typeof zPublicJwk>;
  * /.well-known/jwks.json`.
  */
 export const kmsJwks = defineEndpoint({
-  subject: subjectOf('kms', 'jwks'),
+  subject: buildSubject('kms', 'jwks'),
   server: 'crypto-kms',
   callers: ['pillar-api', 'pillar-merger', 'operator'],
   request: z.strictObject({}),

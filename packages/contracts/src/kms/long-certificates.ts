@@ -1,18 +1,22 @@
 import { isMapping, type Value } from '@colonnade/value';
-import { contentOf, markersIn, showPath } from '@colonnade/value/outline';
-import { durationMs } from '../pillars/recipes.ts';
+import { describeFieldPath, getMarkerContent, listMarkers } from '@colonnade/value/outline';
+import { parseDurationMs } from '../pillars/recipes.ts';
 
 /** Apple's limit for server certificates. Ours are backdated, so one that is valid for exactly this long exceeds it. */
-const APPLE_LIMIT_MS = durationMs('825d');
+const APPLE_LIMIT_MS = parseDurationMs('825d');
 
 /** Warns about the certificate recipes that a change gives too long a lifetime. They are still accepted. */
-export function warnOfLongCertificates(name: string, before: Value = null, after: Value = null): string[] {
+export function getLongCertificateWarnings(
+  name: string,
+  before: Value = null,
+  after: Value = null,
+): string[] {
   const listWarnings = (outline: Value) =>
-    markersIn(outline).flatMap(({ tag, marker, path }) => {
-      const recipe = contentOf(marker);
+    listMarkers(outline).flatMap(({ tag, marker, path }) => {
+      const recipe = getMarkerContent(marker);
       const valid = tag === '!generate' && isMapping(recipe) ? recipe.valid : undefined;
-      return typeof valid === 'string' && durationMs(valid) >= APPLE_LIMIT_MS
-        ? `the certificate at ${showPath(path, name)} has valid: ${valid}, but macOS and iOS reject server certificates of 825 days or more. Colonnade renews certificates automatically, so use a shorter time`
+      return typeof valid === 'string' && parseDurationMs(valid) >= APPLE_LIMIT_MS
+        ? `the certificate at ${describeFieldPath(path, name)} has valid: ${valid}, but macOS and iOS reject server certificates of 825 days or more. Colonnade renews certificates automatically, so use a shorter time`
         : [];
     });
   const previousWarnings = listWarnings(before);

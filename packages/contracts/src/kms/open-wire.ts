@@ -1,7 +1,7 @@
-import { canonicalText, type Value } from '@colonnade/value';
+import { stringifyCanonical, type Value } from '@colonnade/value';
 import { parseMessage } from '../bus/codec.ts';
-import type { WireForm } from '../bus/endpoints.ts';
-import { hasKeys, isText } from '../bus/fast-checks.ts';
+import type { WireCodec } from '../bus/endpoints.ts';
+import { hasKeyCount, isBoundedString } from '../bus/fast-checks.ts';
 import type { ErrorCode } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 import { TGT_TYPES, type TgtType, zMasterId, zMinionId } from '../names.ts';
@@ -19,11 +19,11 @@ const TARGETS: ReadonlySet<unknown> = new Set(TGT_TYPES);
  * A handwritten codec for a merge's messages, since the schema would cost more than the merge. Its output is identical
  * to the schema's. It returns undefined for any input that is not clearly valid, so that the schema checks it.
  */
-export const openForMergerWire: WireForm<Request, Response> = {
+export const openForMergerWire: WireCodec<Request, Response> = {
   writeRequest: ({ items, master, minion_id, token }) =>
     Buffer.from(
-      `{"items":[${items.map(serializeItem).join(',')}],"master":${canonicalText(master)},` +
-        `"minion_id":${canonicalText(minion_id)},"token":${canonicalText(token)}}`,
+      `{"items":[${items.map(serializeItem).join(',')}],"master":${stringifyCanonical(master)},` +
+        `"minion_id":${stringifyCanonical(minion_id)},"token":${stringifyCanonical(token)}}`,
     ),
   readRequest(bytes) {
     const tree = parseMessage(bytes);
@@ -31,13 +31,13 @@ export const openForMergerWire: WireForm<Request, Response> = {
   },
   writeResponse({ items }) {
     const texts = items.map((item) =>
-      item.ok ? `{"ok":true,"result":${canonicalText(item.result)}}` : canonicalText(item as Value),
+      item.ok ? `{"ok":true,"result":${stringifyCanonical(item.result)}}` : stringifyCanonical(item as Value),
     );
     return Buffer.from(`{"items":[${texts.join(',')}]}`);
   },
   readResponse(bytes) {
     const tree = parseMessage(bytes);
-    const isValid = hasKeys(tree, 1) && Array.isArray(tree.items) && tree.items.every(isSuccessItem);
+    const isValid = hasKeyCount(tree, 1) && Array.isArray(tree.items) && tree.items.every(isSuccessItem);
     return isValid ? (tree as unknown as Response) : undefined;
   },
 };
@@ -48,15 +48,15 @@ const serializedItems = new WeakMap<Item, string>();
 function serializeItem(item: Item): string {
   const cached = serializedItems.get(item);
   if (cached !== undefined) return cached;
-  const text = canonicalText(item as Value);
+  const text = stringifyCanonical(item as Value);
   serializedItems.set(item, text);
   return text;
 }
 
 function isRequest(tree: Value): tree is Value & Request {
   return (
-    hasKeys(tree, 4) &&
-    isText(tree.token, 1, 8192) &&
+    hasKeyCount(tree, 4) &&
+    isBoundedString(tree.token, 1, 8192) &&
     zMasterId.safeParse(tree.master).success &&
     zMinionId.safeParse(tree.minion_id).success &&
     Array.isArray(tree.items) &&
@@ -67,17 +67,17 @@ function isRequest(tree: Value): tree is Value & Request {
 }
 
 function isItem(item: Value): boolean {
-  if (!hasKeys(item, 2) || item.enc === undefined) return false;
+  if (!hasKeyCount(item, 2) || item.enc === undefined) return false;
   const { context } = item;
   return (
-    hasKeys(context, 4) &&
+    hasKeyCount(context, 4) &&
     TARGETS.has(context.tgt_type) &&
-    isText(context.tgt_id, 0, 1024) &&
-    isText(context.pillarenv, 1, 1024) &&
-    isText(context.name, 1, 1024)
+    isBoundedString(context.tgt_id, 0, 1024) &&
+    isBoundedString(context.pillarenv, 1, 1024) &&
+    isBoundedString(context.name, 1, 1024)
   );
 }
 
 function isSuccessItem(item: Value): boolean {
-  return hasKeys(item, 2) && item.ok === true && item.result !== undefined;
+  return hasKeyCount(item, 2) && item.ok === true && item.result !== undefined;
 }

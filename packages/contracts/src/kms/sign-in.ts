@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { zCiRuleName } from '../identity/sign-in-settings.ts';
 import { LIMITS } from '../limits.ts';
-import { defineGranted, zGrant } from './grant.ts';
+import { defineGrantedEndpoint, zGrant } from './grant.ts';
 
 /** The fields that describe a new sign-in's API token to crypto-kms. */
 const NEW_TOKEN_FIELDS = {
@@ -15,7 +15,7 @@ const NEW_TOKEN_FIELDS = {
  * its own SIGN_IN_FILE. The response is empty, because pillar-api must not rely on it.
  */
 export const kmsSignIn = defineEndpoint({
-  subject: subjectOf('kms', 'sign-in.api'),
+  subject: buildSubject('kms', 'sign-in.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   request: z.strictObject({
@@ -33,8 +33,8 @@ export const kmsSignIn = defineEndpoint({
  * Registers a short-lived sign-in that inherits the permissions of the API token that signed the grant. It keeps them
  * only as long as that token does.
  */
-export const kmsTradeToken = defineGranted({
-  subject: subjectOf('kms', 'sign-in-trade.api'),
+export const kmsTradeToken = defineGrantedEndpoint({
+  subject: buildSubject('kms', 'sign-in-trade.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
   grant: 'sign-in.trade',

@@ -11,7 +11,7 @@ export const KMS_BARRIER_SUBJECT = 'colonnade.kms-state.v1.barrier';
 export const KMS_USED_STREAM = 'KMS_USED';
 export const KMS_USED_PREFIX = 'colonnade.kms-used.v1';
 /** How long a used grant is remembered. This must exceed its lifetime plus the clock skew on both sides. */
-export const KMS_USED_KEEP_MS = 120_000;
+export const KMS_USED_RETENTION_MS = 120_000;
 
 /** These streams exist only if `KMS_STATE` is `stream`. */
 export const KMS_STREAMS: readonly string[] = [KMS_STATE_STREAM, KMS_USED_STREAM];

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { zValue } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { zMasterId, zMinionId, zTgtType } from '../names.ts';
 import { MERGE_STRATEGIES } from './merge-options.ts';
 
@@ -25,7 +25,7 @@ const zMinion = z.strictObject({ master: zMasterId, minion_id: zMinionId });
 
 /** Returns a minion's accepted pillar, with secrets still encrypted. Errors: not_found (there is none). */
 export const hooksAccepted = defineEndpoint({
-  subject: subjectOf('policies', 'accepted'),
+  subject: buildSubject('policies', 'accepted'),
   server: 'hook-runner',
   callers: ['pillar-merger'],
   request: zMinion,
@@ -35,7 +35,7 @@ export const hooksAccepted = defineEndpoint({
     sources: zSecretSources.optional(),
   }),
 });
-export type Accepted = z.output<typeof hooksAccepted.response>;
+export type AcceptedPillar = z.output<typeof hooksAccepted.response>;
 
 export const zMinionGeneration = z.strictObject({
   /**
@@ -59,7 +59,7 @@ const zExpectedDirective = z.strictObject({
   /** Why the directive does not run. */
   discarded: z.string().optional(),
 });
-export type Expected = z.infer<typeof zExpectedDirective>;
+export type ExpectedDirective = z.infer<typeof zExpectedDirective>;
 
 export const zMinionPolicies = z.strictObject({
   generation: zMinionGeneration,
@@ -71,7 +71,7 @@ export const zMinionPolicies = z.strictObject({
  * unknown_minion.
  */
 export const hooksMinionPolicies = defineEndpoint({
-  subject: subjectOf('hooks', 'minion-policies'),
+  subject: buildSubject('hooks', 'minion-policies'),
   server: 'hook-runner',
   callers: ['pillar-api'],
   request: zMinion,

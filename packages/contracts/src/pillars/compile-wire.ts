@@ -1,7 +1,7 @@
-import { canonicalBytes, orderedText, type Value } from '@colonnade/value';
+import { stringifyOrdered, toCanonicalBytes, type Value } from '@colonnade/value';
 import { parseMessage } from '../bus/codec.ts';
-import type { WireForm } from '../bus/endpoints.ts';
-import { hasKeys, isText } from '../bus/fast-checks.ts';
+import type { WireCodec } from '../bus/endpoints.ts';
+import { hasKeyCount, isBoundedString } from '../bus/fast-checks.ts';
 import { type ErrorCode, isErrorCode } from '../errors.ts';
 
 type Request = { minions: { master: string; minion_id: string }[]; fresh?: boolean | undefined };
@@ -14,26 +14,31 @@ type Response = { clock: number; items: Item[] };
  * Encodes responses by hand, because checking a large compiled pillar against the schema costs more than serializing
  * it. Requests are still validated by the schema.
  */
-export const compileWire: WireForm<Request, Response> = {
-  writeRequest: (request) => canonicalBytes(request),
+export const compileWire: WireCodec<Request, Response> = {
+  writeRequest: (request) => toCanonicalBytes(request),
   readRequest: () => undefined,
   writeResponse: ({ clock, items }) =>
-    Buffer.from(`{"clock":${clock},"items":[${items.map((item) => orderedText(item)).join(',')}]}`),
+    Buffer.from(`{"clock":${clock},"items":[${items.map((item) => stringifyOrdered(item)).join(',')}]}`),
   readResponse(bytes) {
     const tree = parseMessage(bytes);
-    if (!hasKeys(tree, 2) || !Array.isArray(tree.items) || !tree.items.every(isItem)) return undefined;
+    if (!hasKeyCount(tree, 2) || !Array.isArray(tree.items) || !tree.items.every(isItem)) return undefined;
     if (typeof tree.clock !== 'bigint' || !Number.isSafeInteger(Number(tree.clock))) return undefined;
     return { clock: Number(tree.clock), items: tree.items as Item[] };
   },
 };
 
 function isItem(item: Value): boolean {
-  if (!hasKeys(item, 2)) return false;
+  if (!hasKeyCount(item, 2)) return false;
   const { ok, result, error } = item;
   if (ok === true) {
-    return hasKeys(result, 2) && result.pillar !== undefined && isStringArray(result.secrets);
+    return hasKeyCount(result, 2) && result.pillar !== undefined && isStringArray(result.secrets);
   }
-  return ok === false && hasKeys(error, 2) && isErrorCode(error.code) && isText(error.message, 0, 2048);
+  return (
+    ok === false &&
+    hasKeyCount(error, 2) &&
+    isErrorCode(error.code) &&
+    isBoundedString(error.message, 0, 2048)
+  );
 }
 
 function isStringArray(value: Value | undefined): boolean {

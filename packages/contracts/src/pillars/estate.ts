@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int } from '../bus/codec.ts';
-import { defineEndpoint, subjectOf } from '../bus/endpoints.ts';
+import { buildSubject, defineEndpoint } from '../bus/endpoints.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 
@@ -11,7 +11,7 @@ import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
  * Errors: unauthorized, unknown_master, unknown_minion (policy `refuse`).
  */
 export const estateRegisterMinion = defineEndpoint({
-  subject: subjectOf('estate', 'register-minion'),
+  subject: buildSubject('estate', 'register-minion'),
   server: 'pillar-api',
   callers: ['pillar-merger'],
   request: z.strictObject({
@@ -28,7 +28,7 @@ export const estateRegisterMinion = defineEndpoint({
  * Errors: unauthorized, unknown_master.
  */
 export const estateGenerate = defineEndpoint({
-  subject: subjectOf('estate', 'generate'),
+  subject: buildSubject('estate', 'generate'),
   server: 'pillar-api',
   callers: ['pillar-merger'],
   request: z.strictObject({
@@ -43,39 +43,39 @@ export const estateGenerate = defineEndpoint({
 });
 
 /** The minions that a change affects: all of them, the members of a collection and its descendants, or one minion. */
-export const zTouched = z.discriminatedUnion('kind', [
+export const zAffectedTarget = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
   z.strictObject({ kind: z.literal('minion'), master: zMasterId, id: zMinionId }),
 ]);
-export type Touched = z.infer<typeof zTouched>;
+export type AffectedTarget = z.infer<typeof zAffectedTarget>;
 
 /** A minion as it is described to hooks. */
-export const zTouchedMinion = z.strictObject({
+export const zAffectedMinionInfo = z.strictObject({
   master: z.string(),
   id: z.string(),
   hostname: z.string(),
   agent_type: z.string(),
   roles: z.array(z.string()),
 });
-export type TouchedMinion = z.infer<typeof zTouchedMinion>;
+export type AffectedMinionInfo = z.infer<typeof zAffectedMinionInfo>;
 
 /** Lists the minions that a change affects. A short or empty page is not necessarily the last. */
-export const estateListTouched = defineEndpoint({
-  subject: subjectOf('estate', 'list-touched'),
+export const estateListAffected = defineEndpoint({
+  subject: buildSubject('estate', 'list-touched'),
   server: 'pillar-api',
   callers: ['hook-runner'],
   request: z.strictObject({
-    touched: zTouched,
+    touched: zAffectedTarget,
     after: z.string().max(1024).optional(),
     limit: int({ min: 1, max: LIMITS.pageRows }),
   }),
-  response: z.strictObject({ minions: z.array(zTouchedMinion), next: z.string().optional() }),
+  response: z.strictObject({ minions: z.array(zAffectedMinionInfo), next: z.string().optional() }),
 });
 
 /** Returns the size of the estate for a generation's log. Each version of a technique counts separately. */
 export const estateTotals = defineEndpoint({
-  subject: subjectOf('estate', 'totals'),
+  subject: buildSubject('estate', 'totals'),
   server: 'pillar-api',
   callers: ['hook-runner'],
   request: z.strictObject({}),

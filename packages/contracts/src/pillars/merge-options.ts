@@ -2,7 +2,7 @@ import { isMapping, type Value } from '@colonnade/value';
 import { ColonnadeError } from '../errors.ts';
 
 /** The pillar that maps other pillars' names to merge strategies. Minions never receive it. */
-export const MERGE_OPTIONS = 'colonnade_merge';
+export const MERGE_OPTIONS_PILLAR = 'colonnade_merge';
 
 /**
  * All strategies but `whole` merge mappings. They differ in whether lists are replaced, appended, or appended without
@@ -12,18 +12,19 @@ export const MERGE_STRATEGIES = ['whole', 'deep', 'deep_append', 'deep_unique'] 
 export type MergeStrategy = (typeof MERGE_STRATEGIES)[number];
 
 /**
- * Validates the MERGE_OPTIONS pillar, and ignores all others.
+ * Validates the MERGE_OPTIONS_PILLAR pillar, and ignores all others.
  * @throws ColonnadeError `value_invalid`
  */
 export function checkMergeOptions(pillar: { name: string; value: Value; isSecret?: boolean }): void {
-  if (pillar.name === MERGE_OPTIONS) readMergeOptions([pillar.isSecret === true ? null : pillar.value]);
+  if (pillar.name === MERGE_OPTIONS_PILLAR)
+    readMergeOptions([pillar.isSecret === true ? null : pillar.value]);
 }
 
 /** The key whose entry can set a default strategy, as in `{'*': {default: deep}}`. */
 export const DEFAULT_MERGE_KEY = '*';
 
 /**
- * Combines the values of MERGE_OPTIONS from a minion's scopes, and returns a function that looks up a name. The last
+ * Combines the values of MERGE_OPTIONS_PILLAR from a minion's scopes, and returns a function that looks up a name. The last
  * entry for that name wins, or else the last default.
  * @throws ColonnadeError `value_invalid`
  */
@@ -32,7 +33,7 @@ export function readMergeOptions(values: readonly Value[]): (name: string) => Me
   let fallback: MergeStrategy | undefined;
   for (const value of values) {
     if (!isMapping(value)) throw buildInvalidOptionsError();
-    const scopeDefault = defaultStrategyIn(value);
+    const scopeDefault = findDefaultStrategy(value);
     fallback = scopeDefault ?? fallback;
     for (const [name, entry] of Object.entries(value)) {
       if (isStrategy(entry)) strategies.set(name, entry);
@@ -42,22 +43,24 @@ export function readMergeOptions(values: readonly Value[]): (name: string) => Me
   return (name) => strategies.get(name) ?? fallback;
 }
 
-/** Returns the default that one value of MERGE_OPTIONS sets, which releases up to 0.4.0 cannot read. */
-export function defaultStrategyIn(value: Value): MergeStrategy | undefined {
+/** Returns the default that one value of MERGE_OPTIONS_PILLAR sets, which releases up to 0.4.0 cannot read. */
+export function findDefaultStrategy(value: Value): MergeStrategy | undefined {
   const entry = isMapping(value) ? value[DEFAULT_MERGE_KEY] : undefined;
   if (!isMapping(entry) || Object.keys(entry).length !== 1) return undefined;
   return isStrategy(entry.default) ? entry.default : undefined;
 }
 
 /** Warns of `{'*': deep}`, which has always been accepted as the entry for a pillar named `*`. */
-export function warnAboutMergeOptions({ name, value }: { name: string; value: Value }): string[] {
-  const entry = name === MERGE_OPTIONS && isMapping(value) ? value[DEFAULT_MERGE_KEY] : undefined;
+export function getMergeOptionsWarnings({ name, value }: { name: string; value: Value }): string[] {
+  const entry = name === MERGE_OPTIONS_PILLAR && isMapping(value) ? value[DEFAULT_MERGE_KEY] : undefined;
   if (!isStrategy(entry)) return [];
-  return [`'*' in ${MERGE_OPTIONS} is not a wildcard. To set a default, write '*': {default: ${entry}}`];
+  return [
+    `'*' in ${MERGE_OPTIONS_PILLAR} is not a wildcard. To set a default, write '*': {default: ${entry}}`,
+  ];
 }
 
 function buildInvalidOptionsError(): ColonnadeError {
-  const reason = `${MERGE_OPTIONS} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
+  const reason = `${MERGE_OPTIONS_PILLAR} must be a plain mapping from pillar names to one of ${MERGE_STRATEGIES.join(', ')}`;
   const advice = `To set a default, write '*': {default: deep}`;
   return new ColonnadeError('value_invalid', `value: ${reason}. ${advice}`, { field: 'value' });
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { int, zValue } from '../bus/codec.ts';
-import { defineEndpoint, itemResult, subjectOf } from '../bus/endpoints.ts';
+import { buildSubject, defineEndpoint, itemResultSchema } from '../bus/endpoints.ts';
 import { secretField } from '../http/common.ts';
 import { LIMITS } from '../limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from '../names.ts';
@@ -99,7 +99,7 @@ const zPastMemberships = z.strictObject({
   /** The master's plain environments. Defaults to the current ones. */
   envs: z.array(z.string()).optional(),
 });
-export type FormerPlace = z.infer<typeof zPastMemberships>;
+export type PastMemberships = z.infer<typeof zPastMemberships>;
 
 /** Hypothetical memberships that replace a minion's own, in merge order. */
 export const zPreviewCollections = z
@@ -108,7 +108,7 @@ export const zPreviewCollections = z
   .refine((ids) => new Set(ids).size === ids.length, 'a collection is listed twice');
 
 export const mergerExplain = defineEndpoint({
-  subject: subjectOf('merger', 'explain'),
+  subject: buildSubject('merger', 'explain'),
   server: 'pillar-merger',
   callers: ['pillar-api', 'operator'],
   request: z.strictObject({
@@ -134,7 +134,7 @@ export const mergerExplain = defineEndpoint({
  * and time, so `items` may cover only the first minions, but always at least one. Call again for the rest.
  */
 export const mergerCompile = defineEndpoint({
-  subject: subjectOf('merger', 'compile'),
+  subject: buildSubject('merger', 'compile'),
   server: 'pillar-merger',
   callers: ['hook-runner'],
   request: z.strictObject({
@@ -148,7 +148,7 @@ export const mergerCompile = defineEndpoint({
   response: z.strictObject({
     clock: int(),
     items: z.array(
-      itemResult(
+      itemResultSchema(
         z.strictObject({
           pillar: zValue,
           secrets: z.array(z.string()),
@@ -166,7 +166,7 @@ export const mergerCompile = defineEndpoint({
  * nothing was added. Repeating the call is harmless.
  */
 export const mergerRefresh = defineEndpoint({
-  subject: subjectOf('merger', 'refresh'),
+  subject: buildSubject('merger', 'refresh'),
   server: 'pillar-merger',
   callers: ['hook-runner'],
   request: z.strictObject({

@@ -1,15 +1,15 @@
 import { ValueError } from '@colonnade/value';
-import { parseReference, type Reference } from '@colonnade/value/outline';
+import { type PillarReference, parseReference } from '@colonnade/value/outline';
 import { z } from 'zod';
 
 /** One side of a `moved` entry. `scope` is written as `nameScope` does, and `target` is missing for a collection. */
-export type MovedSide = { scope: string; target: Reference | undefined };
+export type MovedAddress = { scope: string; target: PillarReference | undefined };
 
 const ADDRESS_PATTERN = /^(base|(?:env|collection) \S+|minion \S+\/\S+)(?: (.+))?$/u;
 const MAX_ENTRIES = 1000;
 
 /** Parses text such as `collection db postgres:password`, or returns undefined if it is malformed. */
-export function parseMovedSide(text: string): MovedSide | undefined {
+export function parseMovedAddress(text: string): MovedAddress | undefined {
   const [, scope, path] = ADDRESS_PATTERN.exec(text) ?? [];
   if (scope === undefined) return undefined;
   if (path === undefined) return scope.startsWith('collection ') ? { scope, target: undefined } : undefined;
@@ -24,17 +24,17 @@ export function parseMovedSide(text: string): MovedSide | undefined {
 const zMovedAddress = z
   .string()
   .refine(
-    (text) => parseMovedSide(text) !== undefined,
+    (text) => parseMovedAddress(text) !== undefined,
     'must be "collection ID", or a scope and a path, such as "base motd" or "collection db postgres:password"',
   );
 
 /** The renames and moves that a repository's files declare. */
-export const zMoved = z
+export const zMovedEntries = z
   .array(
     z
       .strictObject({ from: zMovedAddress, to: zMovedAddress })
       .refine(
-        ({ from, to }) => !parseMovedSide(from)?.target === !parseMovedSide(to)?.target,
+        ({ from, to }) => !parseMovedAddress(from)?.target === !parseMovedAddress(to)?.target,
         'from and to must both be collections, or both have a path',
       ),
   )

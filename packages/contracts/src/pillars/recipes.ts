@@ -9,13 +9,13 @@ const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 const zDuration = z.string().regex(DURATION, 'must be a number followed by s, m, h or d, such as 90d');
 
 /** Converts a recipe's `every` or `valid` to milliseconds. */
-export function durationMs(duration: string): number {
+export function parseDurationMs(duration: string): number {
   const [, count, unit] = DURATION.exec(duration) ?? [];
   return Number(count) * UNIT_MS[unit as keyof typeof UNIT_MS];
 }
 
 /** The lifetime of a certificate whose recipe has no `valid`. */
-export const DEFAULT_VALID = '30d';
+export const DEFAULT_CERTIFICATE_LIFETIME = '30d';
 
 const COMMON_FIELDS = {
   /** Each minion gets its own value. */

@@ -16,16 +16,18 @@ export type CollectionRule =
   | { all: readonly CollectionRule[] }
   | { any: readonly CollectionRule[] };
 
-export function conditionsOf(rule: CollectionRule): RuleCondition[] {
+export function listRuleConditions(rule: CollectionRule): RuleCondition[] {
   if ('field' in rule) return [rule];
-  return 'not' in rule ? conditionsOf(rule.not) : ('all' in rule ? rule.all : rule.any).flatMap(conditionsOf);
+  return 'not' in rule
+    ? listRuleConditions(rule.not)
+    : ('all' in rule ? rule.all : rule.any).flatMap(listRuleConditions);
 }
 
 const SUBNET = /^(?:[\d*]+(?:\.[\d*]+){3}|[\da-f]*:[\da-f:]*)\/\d{1,3}$/iu;
 
 /** Warns of patterns that are valid, but were probably meant as subnets. */
-export function warnAboutRule(rule: CollectionRule): string[] {
-  const fields = conditionsOf(rule).flatMap((condition) =>
+export function getRuleWarnings(rule: CollectionRule): string[] {
+  const fields = listRuleConditions(rule).flatMap((condition) =>
     'pattern' in condition && SUBNET.test(condition.pattern) ? condition.field : [],
   );
   return [...new Set(fields)].map(

@@ -1,8 +1,8 @@
 import {
-  canonicalText,
-  keysOf,
-  objectOf,
+  orderedKeys,
   parseValue,
+  stringifyCanonical,
+  toOrderedObject,
   type Value,
   type ValueObject,
   valuesEqual,
@@ -18,37 +18,37 @@ import { ENC_MARKER, hasEncMarker } from './enc.ts';
  */
 const ORDER_MEMBER = '$order';
 
-export const KEY_ORDER = /^[A-Za-z0-9+/]{16} [0-9a-z,]+$/u;
+export const KEY_ORDER_PATTERN = /^[A-Za-z0-9+/]{16} [0-9a-z,]+$/u;
 
 /** Separates a stored value from its key order. A value without one is returned unchanged. */
-export function splitOrder(stored: Value): { value: Value; order: string | undefined } {
+export function splitKeyOrder(stored: Value): { value: Value; order: string | undefined } {
   if (!hasEncMarker(stored)) return { value: stored, order: undefined };
   const { [ORDER_MEMBER]: order, ...rest } = stored as ValueObject;
   if (typeof order !== 'string') return { value: stored, order: undefined };
-  return { value: objectOf(Object.entries(rest)), order };
+  return { value: toOrderedObject(Object.entries(rest)), order };
 }
 
-/** The inverse of `splitOrder`. An unencrypted value is returned unchanged. */
-export function joinOrder(value: Value, order: unknown): Value {
+/** The inverse of `splitKeyOrder`. An unencrypted value is returned unchanged. */
+export function joinKeyOrder(value: Value, order: unknown): Value {
   if (typeof order !== 'string' || !hasEncMarker(value)) return value;
-  return objectOf([...Object.entries(value as ValueObject), [ORDER_MEMBER, order]]);
+  return toOrderedObject([...Object.entries(value as ValueObject), [ORDER_MEMBER, order]]);
 }
 
 /** Attaches the plaintext's key order to a newly encrypted value, unless the keys are already sorted. */
-export function keepOrder(sealed: Value, plain: Value): Value {
-  if (valuesIdentical(plain, parseValue(canonicalText(plain)))) return sealed;
+export function attachKeyOrder(sealed: Value, plain: Value): Value {
+  if (valuesIdentical(plain, parseValue(stringifyCanonical(plain)))) return sealed;
   const positions = listKeyPositions(plain).map((position) => position.toString(36));
-  return joinOrder(sealed, `${getNonce(sealed)} ${positions.join(',')}`);
+  return joinKeyOrder(sealed, `${getNonce(sealed)} ${positions.join(',')}`);
 }
 
 /** Copies the key order to a value that was encrypted again. */
-export function carryOrder(resealed: Value, before: Value): Value {
+export function copyKeyOrder(resealed: Value, before: Value): Value {
   const positions = getStoredPositions(before);
-  return joinOrder(resealed, positions && `${getNonce(resealed)} ${positions}`);
+  return joinKeyOrder(resealed, positions && `${getNonce(resealed)} ${positions}`);
 }
 
 /** Restores the key order of a decrypted secret. If the order is missing or invalid, the keys stay sorted. */
-export function restoreOrder(decrypted: Value, stored: Value): Value {
+export function restoreKeyOrder(decrypted: Value, stored: Value): Value {
   const positions = getStoredPositions(stored)?.split(',').values();
   if (positions === undefined) return decrypted;
   const arrange = (value: Value): Value => {
@@ -56,7 +56,7 @@ export function restoreOrder(decrypted: Value, stored: Value): Value {
     if (Array.isArray(value)) return value.map(arrange);
     const sorted = Object.keys(value).sort();
     const keys = sorted.flatMap(() => sorted[Number.parseInt(positions.next().value ?? '', 36)] ?? []);
-    return objectOf(keys.map((key) => [key, arrange(value[key] as Value)]));
+    return toOrderedObject(keys.map((key) => [key, arrange(value[key] as Value)]));
   };
   const arranged = arrange(decrypted);
   return positions.next().done && valuesEqual(arranged, decrypted) ? arranged : decrypted;
@@ -65,7 +65,7 @@ export function restoreOrder(decrypted: Value, stored: Value): Value {
 function listKeyPositions(value: Value): number[] {
   if (typeof value !== 'object' || value === null) return [];
   if (Array.isArray(value)) return value.flatMap(listKeyPositions);
-  const keys = keysOf(value);
+  const keys = orderedKeys(value);
   const sorted = new Map(keys.toSorted().map((key, position) => [key, position]));
   return [
     ...keys.map((key) => sorted.get(key) ?? 0),
@@ -78,7 +78,7 @@ function listKeyPositions(value: Value): number[] {
  * replace a value, which shows up as a nonce mismatch.
  */
 function getStoredPositions(stored: Value): string | undefined {
-  const [nonce, positions] = splitOrder(stored).order?.split(' ') ?? [];
+  const [nonce, positions] = splitKeyOrder(stored).order?.split(' ') ?? [];
   return positions !== undefined && nonce === getNonce(stored) ? positions : undefined;
 }
 

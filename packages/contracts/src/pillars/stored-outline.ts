@@ -1,19 +1,19 @@
 import {
   isMapping,
-  objectOf,
-  orderedText,
   parseValue,
+  stringifyOrdered,
+  toOrderedObject,
   type Value,
   ValueError,
   type ValueObject,
 } from '@colonnade/value';
 import {
   checkOutline,
-  generatedNameOf,
+  getGeneratedPillarName,
   isGrainReference,
-  markersIn,
-  referencesOf,
-  sealedIn,
+  listMarkerReferences,
+  listMarkers,
+  listSealedFields,
 } from '@colonnade/value/outline';
 import { ColonnadeError } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
@@ -51,7 +51,7 @@ export function hasOutline(stored: Value): boolean {
 }
 
 /** Whether a value has an outline that was written by a user rather than generated. The stores index these. */
-export function hasWrittenOutline(stored: Value): boolean {
+export function hasUserOutline(stored: Value): boolean {
   return hasOutline(stored) && String((stored as ValueObject)[OUTLINE_MEMBER]).startsWith('{"hidden"');
 }
 
@@ -66,26 +66,26 @@ export function isWholeSecret(pillar: { value: Value; isSecret: boolean }): bool
  */
 export function joinOutline(sealed: Value, { value, hidden, generated }: Outline): Value {
   const head = `${generated ? '"generated":true,' : ''}"hidden":${hidden}`;
-  return objectOf([
+  return toOrderedObject([
     [ENC_MARKER, (sealed as ValueObject)[ENC_MARKER] ?? null],
-    [OUTLINE_MEMBER, `{${head},"value":${orderedText(value)}}`],
+    [OUTLINE_MEMBER, `{${head},"value":${stringifyOrdered(value)}}`],
   ]);
 }
 
 /** Copies the outline, if any, to a value that was encrypted again. */
-export function carryOutline(resealed: Value, before: Value): Value {
+export function copyOutline(resealed: Value, before: Value): Value {
   if (!hasOutline(before)) return resealed;
-  return objectOf([
+  return toOrderedObject([
     ...Object.entries(resealed as ValueObject),
     [OUTLINE_MEMBER, (before as ValueObject)[OUTLINE_MEMBER] ?? null],
   ]);
 }
 
 /** Returns the part of a stored value that crypto-kms accepts: `$enc`, without the outline or key order. */
-export function sealedPart(stored: Value): Value {
+export function getSealedPart(stored: Value): Value {
   if (!hasEncMarker(stored)) return stored;
   const members = Object.entries(stored as ValueObject);
-  return objectOf(members.filter(([key]) => key !== OUTLINE_MEMBER && key !== '$order'));
+  return toOrderedObject(members.filter(([key]) => key !== OUTLINE_MEMBER && key !== '$order'));
 }
 
 /** Stored values are immutable, so each is parsed only once. */
@@ -109,18 +109,20 @@ function parseOutline(text: string): StoredOutline {
     if (value === undefined || typeof hidden !== 'boolean')
       throw new ValueError('syntax', 'a field is missing');
     checkOutline(value, LIMITS.valueDepth);
-    const markers = markersIn(value);
+    const markers = listMarkers(value);
     const names = markers.flatMap(({ tag, marker }) =>
-      tag === '!generate' ? (generatedNameOf(marker) ?? []) : referencesOf(marker).map(({ name }) => name),
+      tag === '!generate'
+        ? (getGeneratedPillarName(marker) ?? [])
+        : listMarkerReferences(marker).map(({ name }) => name),
     );
     return {
       value,
       hidden,
       generated: generated === true,
-      sealed: sealedIn(value),
+      sealed: listSealedFields(value),
       refersTo: new Set(names),
       grains: markers
-        .flatMap(({ marker }) => referencesOf(marker).filter(isGrainReference))
+        .flatMap(({ marker }) => listMarkerReferences(marker).filter(isGrainReference))
         .map(({ keys }) => keys.slice(1)),
       hasRemovals: markers.some(({ tag }) => tag === '!remove'),
     };

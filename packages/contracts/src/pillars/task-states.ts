@@ -9,7 +9,7 @@ export const TASK_STATES_BUCKET = 'colonnade-tasks';
 export const TASK_STATES_STREAM = `KV_${TASK_STATES_BUCKET}`;
 const PREFIX = `$KV.${TASK_STATES_BUCKET}.`;
 export const TASK_STATES_SUBJECTS = `${PREFIX}>`;
-export const TASK_BEAT_SUBJECT = `${PREFIX}beat`;
+export const TASK_HEARTBEAT_SUBJECT = `${PREFIX}beat`;
 /** Treat the view as stale after this many milliseconds without a heartbeat. */
 export const TASK_STATES_STALE_MS = 5000;
 
@@ -22,7 +22,7 @@ export function taskStateSubject(task: string): string {
 }
 
 /** The inverse of `taskStateSubject`. Returns undefined for any other subject. */
-export function taskOfSubject(subject: string): string | undefined {
+export function parseTaskStateSubject(subject: string): string | undefined {
   const key = subject.startsWith(`${PREFIX}task.`) ? subject.slice(PREFIX.length + 5) : undefined;
   return key === undefined ? undefined : Buffer.from(key, 'base64url').toString('utf8');
 }
@@ -39,4 +39,4 @@ export type TaskEntry = z.infer<typeof zTaskEntry>;
  * A heartbeat is written after all the task states known at the time, so a reader that has seen it has also seen those
  * states.
  */
-export const zTaskBeat = z.strictObject({ v: int({ min: 1, max: 1 }), count: int({ min: 0 }) });
+export const zTaskHeartbeat = z.strictObject({ v: int({ min: 1, max: 1 }), count: int({ min: 0 }) });

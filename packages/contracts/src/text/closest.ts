@@ -2,7 +2,7 @@
  * Guesses the intended name: the only one that starts with `word`, or else one with a small edit distance. Returns
  * undefined if none is close.
  */
-export function closest(word: string, names: readonly string[]): string | undefined {
+export function findClosestName(word: string, names: readonly string[]): string | undefined {
   const [prefixMatch, ...others] = names.filter((name) => name.startsWith(word));
   if (word.length > 1 && prefixMatch !== undefined && others.length === 0) return prefixMatch;
   let bestMatch: string | undefined;

@@ -1,9 +1,9 @@
 /** Picks the singular or plural form for a count. The forms can include a verb: `minion keeps`, `minions keep`. */
-export function plural(count: number, singular: string, many = `${singular}s`): string {
-  return count === 1 ? singular : many;
+export function pluralize(count: number, singular: string, plural = `${singular}s`): string {
+  return count === 1 ? singular : plural;
 }
 
 /** Formats a count with its noun: `1 minion`, `2 minions`. */
-export function quantity(count: number, singular: string, many?: string): string {
-  return `${count} ${plural(count, singular, many)}`;
+export function formatQuantity(count: number, singular: string, plural?: string): string {
+  return `${count} ${pluralize(count, singular, plural)}`;
 }

@@ -1,61 +1,72 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { noteMissingHosts } from '../hosts/missing.ts';
-import { pause } from '../hosts/pause.ts';
-import { downloadFrom } from '../hosts/shell.ts';
-import { type Installation, instancesOf, reachable } from '../installation.ts';
-import { untilReady } from '../roll-out.ts';
-import { rootKeyIdOf } from '../root-key/keys.ts';
-import { readMetrics } from '../servers/http.ts';
-import { listAllStreams, listRunningProcesses, noteBackup } from '../servers/nats.ts';
-import { messageOf } from '../text.ts';
+import { recordMissingHosts } from '../hosts/missing.ts';
+import { pauseParts } from '../hosts/pause.ts';
+import { downloadFromHost } from '../hosts/shell.ts';
+import { filterReachable, type Installation, listInstances } from '../installation.ts';
+import { waitUntilReady } from '../roll-out.ts';
+import { getRootKeyId } from '../root-key/keys.ts';
+import { fetchMetrics } from '../servers/http.ts';
+import { listAllStreams, listRunningProcesses, recordBackupTime } from '../servers/nats.ts';
+import { getErrorMessage } from '../text.ts';
 import { saveEstate } from './estate.ts';
-import { describeGaps, foldersToSave, LEADS } from './folders.ts';
-import { reachCluster } from './kubernetes.ts';
-import { FOLDERS, LAST_BACKUP, type Manifest, PAUSED, writeManifest } from './manifest.ts';
+import { describeMissingFolders, LEADER_METRIC_PATTERN, listFoldersToSave } from './folders.ts';
+import { openClusterSource } from './kubernetes.ts';
+import {
+  type BackupManifest,
+  LAST_BACKUP_FILE,
+  PAUSED_SERVICES,
+  STATE_FOLDER_SERVICES,
+  writeManifest,
+} from './manifest.ts';
 import { saveRootKeys } from './root-keys.ts';
-import type { Source } from './source.ts';
-import { saveStreams, streamsIn } from './streams.ts';
+import type { BackupSource } from './source.ts';
+import { listSavedStreams, saveStreams } from './streams.ts';
 
 /**
  * Writes a consistent snapshot of the estate, keys, streams, inboxes, audit log and hooks into a folder. The services
  * that write them are paused meanwhile, but Salt masters keep getting pillars.
  * @throws ColonnadeError `misconfigured` if the folder is not empty; `unavailable`
  */
-export async function createBackup(site: Installation, dir: string): Promise<Manifest> {
-  const rootKey = rootKeyIdOf(site);
+export async function createBackup(site: Installation, dir: string): Promise<BackupManifest> {
+  const rootKey = getRootKeyId(site);
   await mkdir(dir, { recursive: true, mode: 0o700 });
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
-  await noteMissingHosts(site);
-  await using source = site.description.kubernetes ? await reachCluster(site) : createHostsSource(site);
-  const metadata = { created_at: await saveSnapshot(site, source, dir), streams: await streamsIn(dir) };
+  await recordMissingHosts(site);
+  await using source = site.description.kubernetes ? await openClusterSource(site) : createHostsSource(site);
+  const metadata = {
+    created_at: await saveSnapshot(site, source, dir),
+    streams: await listSavedStreams(dir),
+  };
   saveRootKeys(site, dir);
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...metadata });
   await source.remember(manifest.created_at);
   // The backup is complete even if NATS does not answer now.
   await source
     .noteBackup(manifest.created_at)
-    .catch((error) => site.say(`could not record this backup for "colonnade health": ${messageOf(error)}`));
+    .catch((error) =>
+      site.say(`could not record this backup for "colonnade health": ${getErrorMessage(error)}`),
+    );
   site.say('resuming audit-sink, hook-runner and pillar-api');
-  await source.untilReady(PAUSED);
+  await source.untilReady(PAUSED_SERVICES);
   return manifest;
 }
 
 /** @returns the backup's timestamp */
-async function saveSnapshot(site: Installation, source: Source, dir: string): Promise<string> {
+async function saveSnapshot(site: Installation, source: BackupSource, dir: string): Promise<string> {
   // Check first, so that nothing is paused for a backup that cannot succeed.
   await source.check();
-  const folders = foldersToSave(site, await source.findLeader());
+  const folders = listFoldersToSave(site, await source.findLeader());
   if (!folders.some(({ part }) => part === 'audit-sink'))
     throw new ColonnadeError(
       'unavailable',
       'both audit logs are on unreachable hosts, and a backup needs one',
     );
-  for (const gap of describeGaps(site, folders)) site.say(gap);
+  for (const gap of describeMissingFolders(site, folders)) site.say(gap);
   site.say('pausing audit-sink, hook-runner and pillar-api');
-  await using _readers = await source.pause(FOLDERS);
+  await using _readers = await source.pause(STATE_FOLDER_SERVICES);
   await using api = await source.pause(['pillar-api']);
   const timestamp = new Date().toISOString();
   site.say('copying the estate and the streams');
@@ -69,10 +80,10 @@ async function saveSnapshot(site: Installation, source: Source, dir: string): Pr
 }
 
 async function findLeader(site: Installation): Promise<string | undefined> {
-  const runners = reachable(site, instancesOf(site, ['hook-runner']));
+  const runners = filterReachable(site, listInstances(site, ['hook-runner']));
   if (runners.length < 2) return undefined;
-  const metrics = await Promise.all(runners.map((runner) => readMetrics(site, runner).catch(() => '')));
-  return runners[metrics.findIndex((text) => LEADS.test(text))]?.host;
+  const metrics = await Promise.all(runners.map((runner) => fetchMetrics(site, runner).catch(() => '')));
+  return runners[metrics.findIndex((text) => LEADER_METRIC_PATTERN.test(text))]?.host;
 }
 
 /**
@@ -82,7 +93,7 @@ async function findLeader(site: Installation): Promise<string | undefined> {
 async function requireAllPaused(site: Installation): Promise<void> {
   if (site.missing.size === 0) return;
   const running = (await listRunningProcesses(site)).map(({ name }) => name);
-  const stillRunning = PAUSED.filter((part) => running.includes(part));
+  const stillRunning = PAUSED_SERVICES.filter((part) => running.includes(part));
   if (stillRunning.length === 0) return;
   throw new ColonnadeError(
     'unavailable',
@@ -90,22 +101,22 @@ async function requireAllPaused(site: Installation): Promise<void> {
   );
 }
 
-function createHostsSource(site: Installation): Source {
+function createHostsSource(site: Installation): BackupSource {
   return {
     check: () => listAllStreams(site),
     findLeader: () => findLeader(site),
-    pause: (parts) => pause(site, parts),
+    pause: (parts) => pauseParts(site, parts),
     async saveServers(dir) {
       await saveEstate(site, dir);
       await saveStreams(site, dir);
       await requireAllPaused(site);
     },
-    saveFolder: ({ host, pack }, file) => downloadFrom(site, host, pack, file),
-    remember: async (timestamp) => site.secrets.put(LAST_BACKUP, timestamp),
-    noteBackup: (timestamp) => noteBackup(site, timestamp),
+    saveFolder: ({ host, pack }, file) => downloadFromHost(site, host, pack, file),
+    remember: async (timestamp) => site.secrets.put(LAST_BACKUP_FILE, timestamp),
+    noteBackup: (timestamp) => recordBackupTime(site, timestamp),
     async untilReady(parts) {
-      for (const instance of reachable(site, instancesOf(site, parts)))
-        await untilReady(
+      for (const instance of filterReachable(site, listInstances(site, parts)))
+        await waitUntilReady(
           { ...site, say: () => site.say(`${instance.host}: ${instance.part} is still starting`) },
           instance,
         );

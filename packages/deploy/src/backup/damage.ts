@@ -7,7 +7,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 const CORRUPTION_PATTERN =
   /is corrupt|is not a database|not an estate|no such (?:table|column)|corrupt input|restore failed: EOF|crc mismatch|invalid tar header|unexpected (?:EOF|end of file)|not in gzip format|invalid compressed data|does not look like a tar archive|truncated (?:gzip|tar)|unrecognized archive format/iu;
 
-export function damage(message: string): ColonnadeError {
+export function createDamageError(message: string): ColonnadeError {
   return new ColonnadeError('unprocessable', message);
 }
 
@@ -15,7 +15,7 @@ export function damage(message: string): ColonnadeError {
  * Whether an error proves that a backup is damaged. Any other error may be a problem with this machine, and says
  * nothing about the backup.
  */
-export function isDamage(error: unknown): boolean {
+export function isDamageError(error: unknown): boolean {
   if (isSystemError(error)) return false;
   if (error instanceof ColonnadeError && error.code === 'unprocessable') return true;
   return error instanceof SyntaxError || mentionsCorruption(error);

@@ -1,37 +1,44 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
-import { messageOf } from '../text.ts';
+import { getErrorMessage } from '../text.ts';
 import { recordTimestamp, requireOwnCluster } from './kubernetes.ts';
-import { LAST_PROVEN, type Manifest, readManifest, verifyFiles } from './manifest.ts';
-import { type Proof, proveBackup } from './prove.ts';
+import { type BackupManifest, LAST_PROVEN_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
+import { runTestRestore, type TestRestoreResult } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
 
 /**
  * Runs a test restore on this machine and records the result for `doctor`. Changes nothing else.
- * @throws ColonnadeError from `readManifest`, `requireRootKey`, `proveOrRetract` and `rememberProven`
+ * @throws ColonnadeError from `readManifest`, `requireRootKey`, `testRestoreOrClearRecord` and `recordProvenBackup`
  */
-export async function drillBackup(site: Installation, dir: string): Promise<Proof & { created_at: string }> {
+export async function drillBackup(
+  site: Installation,
+  dir: string,
+): Promise<TestRestoreResult & { created_at: string }> {
   const manifest = await readManifest(dir);
   await requireRootKey(site, dir, manifest);
-  const proof = await proveOrRetract(site, dir, manifest);
-  await rememberProven(site, manifest);
+  const proof = await testRestoreOrClearRecord(site, dir, manifest);
+  await recordProvenBackup(site, manifest);
   return { created_at: manifest.created_at, ...proof };
 }
 
 /**
  * Verifies a backup with a test restore. A backup that turns out to be damaged no longer counts as proven.
- * @throws ColonnadeError from `verifyFiles` and `proveBackup`
+ * @throws ColonnadeError from `verifyFiles` and `runTestRestore`
  */
-export async function proveOrRetract(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
+export async function testRestoreOrClearRecord(
+  site: Installation,
+  dir: string,
+  manifest: BackupManifest,
+): Promise<TestRestoreResult> {
   try {
     await verifyFiles(dir, manifest);
-    return await proveBackup(site, dir, manifest);
+    return await runTestRestore(site, dir, manifest);
   } catch (error) {
     const isDamaged = error instanceof ColonnadeError && error.code === 'unprocessable';
     // Report the damage even if the cluster is unreachable.
-    if (isDamaged && site.secrets.find(LAST_PROVEN) === manifest.created_at)
+    if (isDamaged && site.secrets.find(LAST_PROVEN_BACKUP_FILE) === manifest.created_at)
       await writeLastProven(site, '').catch((error) =>
-        site.say(`could not record the result for doctor: ${messageOf(error)}`),
+        site.say(`could not record the result for doctor: ${getErrorMessage(error)}`),
       );
     throw error;
   }
@@ -41,15 +48,15 @@ export async function proveOrRetract(site: Installation, dir: string, manifest: 
  * Records the time of the newest proven backup for `doctor`.
  * @throws ColonnadeError `misconfigured` or `unavailable`, from Kubernetes
  */
-export async function rememberProven(site: Installation, { created_at }: Manifest): Promise<void> {
-  const lastProvenAt = site.secrets.find(LAST_PROVEN) ?? '';
+export async function recordProvenBackup(site: Installation, { created_at }: BackupManifest): Promise<void> {
+  const lastProvenAt = site.secrets.find(LAST_PROVEN_BACKUP_FILE) ?? '';
   await writeLastProven(site, lastProvenAt < created_at ? created_at : lastProvenAt);
 }
 
 async function writeLastProven(site: Installation, timestamp: string): Promise<void> {
-  site.secrets.put(LAST_PROVEN, timestamp);
+  site.secrets.put(LAST_PROVEN_BACKUP_FILE, timestamp);
   if (!site.description.kubernetes) return;
   site.say('recording the result for the doctor CronJob');
   await requireOwnCluster(site);
-  await recordTimestamp(site, LAST_PROVEN, timestamp);
+  await recordTimestamp(site, LAST_PROVEN_BACKUP_FILE, timestamp);
 }

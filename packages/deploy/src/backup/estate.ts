@@ -1,19 +1,19 @@
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { chmod, copyFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { quantity } from '@colonnade/contracts';
-import { type CopyReport, copyStore, type EstatePlace, openSqliteSource } from '@colonnade/estate-store';
-import { downloadFrom, runOn } from '../hosts/shell.ts';
-import { type Installation, stateDir, usesSqlite } from '../installation.ts';
-import { scratch } from '../scratch.ts';
-import { mongodbEstate } from '../servers/mongodb.ts';
-import { damage } from './damage.ts';
-import { ESTATE } from './manifest.ts';
+import { formatQuantity } from '@colonnade/contracts';
+import { type CopyReport, copyStore, type EstateLocation, openSqliteSource } from '@colonnade/estate-store';
+import { downloadFromHost, runOnHost } from '../hosts/shell.ts';
+import { getStateDir, type Installation, usesSqlite } from '../installation.ts';
+import { createTempDir } from '../scratch.ts';
+import { getMongodbEstateLocation } from '../servers/mongodb.ts';
+import { createDamageError } from './damage.ts';
+import { ESTATE_FILE } from './manifest.ts';
 
 /** Records the number of rows in each table. A backup may lack this file. */
 const ROW_COUNTS_FILE = 'estate-rows.json';
 
-const toSqliteLocation = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE) }) as const;
+const toSqliteLocation = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE_FILE) }) as const;
 
 /** Skips the `answers` table, because its rows expire. */
 const getRowCounts = ({ tables: { answers: _, ...tables } }: CopyReport): Record<string, number> =>
@@ -25,15 +25,15 @@ const getRowCounts = ({ tables: { answers: _, ...tables } }: CopyReport): Record
 export async function saveEstate(site: Installation, dir: string): Promise<void> {
   const report = await (usesSqlite(site)
     ? copyFromHost(site, dir)
-    : copyStore(mongodbEstate(site), toSqliteLocation(dir)));
+    : copyStore(getMongodbEstateLocation(site), toSqliteLocation(dir)));
   await writeFile(path.join(dir, ROW_COUNTS_FILE), JSON.stringify(getRowCounts(report)), { mode: 0o600 });
 }
 
 async function copyFromHost(site: Installation, dir: string): Promise<CopyReport> {
-  await using copy = await scratch();
-  for (const name of [ESTATE, `${ESTATE}-wal`]) {
-    const file = `${stateDir(site, 'pillar-api')}/${name}`;
-    await downloadFrom(
+  await using copy = await createTempDir();
+  for (const name of [ESTATE_FILE, `${ESTATE_FILE}-wal`]) {
+    const file = `${getStateDir(site, 'pillar-api')}/${name}`;
+    await downloadFromHost(
       site,
       String(site.hosts[0]),
       `[ ! -e ${file} ] || cat ${file}`,
@@ -46,16 +46,16 @@ async function copyFromHost(site: Installation, dir: string): Promise<CopyReport
 /** Copies the estate of a backup into the empty store. */
 export async function loadEstate(site: Installation, dir: string): Promise<void> {
   if (usesSqlite(site)) {
-    const state = stateDir(site, 'pillar-api');
-    const script = `umask 077; mkdir -p ${state}; cat >${state}/${ESTATE}`;
-    return void (await runOn(
+    const state = getStateDir(site, 'pillar-api');
+    const script = `umask 077; mkdir -p ${state}; cat >${state}/${ESTATE_FILE}`;
+    return void (await runOnHost(
       site,
       String(site.hosts[0]),
       script,
       createReadStream(toSqliteLocation(dir).path),
     ));
   }
-  await copyFromBackup(dir, mongodbEstate(site));
+  await copyFromBackup(dir, getMongodbEstateLocation(site));
 }
 
 /**
@@ -64,29 +64,29 @@ export async function loadEstate(site: Installation, dir: string): Promise<void>
  * @throws ColonnadeError `unprocessable` if the estate is missing or its row counts differ from the recorded ones; any
  * store error
  */
-export async function rehearseEstate(dir: string, targetDir: string): Promise<number> {
+export async function testRestoreEstate(dir: string, targetDir: string): Promise<number> {
   // SQLite would treat an empty file as a new database.
   if (!statSync(toSqliteLocation(dir).path, { throwIfNoEntry: false })?.size)
-    throw damage(`${ESTATE} is missing or empty`);
+    throw createDamageError(`${ESTATE_FILE} is missing or empty`);
   const actualCounts = getRowCounts(await copyFromBackup(dir, toSqliteLocation(targetDir)));
   const file = path.join(dir, ROW_COUNTS_FILE);
   const expectedCounts = existsSync(file) ? JSON.parse(await readFile(file, 'utf8')) : {};
   for (const [table, rows] of Object.entries(actualCounts)) {
     if (rows !== (expectedCounts[table] ?? rows))
-      throw damage(
-        `the table ${table} has ${quantity(rows, 'row')}, and the backup recorded ${expectedCounts[table]}`,
+      throw createDamageError(
+        `the table ${table} has ${formatQuantity(rows, 'row')}, and the backup recorded ${expectedCounts[table]}`,
       );
   }
   return Object.values(actualCounts).reduce((sum, rows) => sum + rows);
 }
 
-export async function mastersIn(dir: string): Promise<{ id: string; tokenIds: readonly string[] }[]> {
+export async function readBackupMasters(dir: string): Promise<{ id: string; tokenIds: readonly string[] }[]> {
   await using copy = await createWritableCopy(dir);
   await using source = await openSqliteSource(toSqliteLocation(copy.dir).path);
   return (await Array.fromAsync(source.readRows('masters'))).flat();
 }
 
-async function copyFromBackup(dir: string, target: EstatePlace): Promise<CopyReport> {
+async function copyFromBackup(dir: string, target: EstateLocation): Promise<CopyReport> {
   await using copy = await createWritableCopy(dir);
   return await copyStore(toSqliteLocation(copy.dir), target);
 }
@@ -95,9 +95,9 @@ async function copyFromBackup(dir: string, target: EstatePlace): Promise<CopyRep
  * Copies the estate first, because the backup may be read-only and SQLite creates files next to any database that it
  * opens.
  */
-async function createWritableCopy(dir: string): ReturnType<typeof scratch> {
+async function createWritableCopy(dir: string): ReturnType<typeof createTempDir> {
   await using stack = new AsyncDisposableStack();
-  const copy = stack.use(await scratch());
+  const copy = stack.use(await createTempDir());
   await copyFile(toSqliteLocation(dir).path, toSqliteLocation(copy.dir).path);
   await chmod(toSqliteLocation(copy.dir).path, 0o600);
   stack.move();

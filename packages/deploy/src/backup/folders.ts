@@ -1,18 +1,24 @@
 // Maps the services' state folders to the files of a backup, and back.
-import { hostsOf, type Installation, type Instance, reachable, stateDir } from '../installation.ts';
-import type { Manifest } from './manifest.ts';
+import {
+  filterReachable,
+  getStateDir,
+  type Installation,
+  type Instance,
+  listHosts,
+} from '../installation.ts';
+import type { BackupManifest } from './manifest.ts';
 
 export const HOOKS_ARCHIVE = 'hook-runner.tar.gz';
 /** Matches the metrics of the hook-runner that leads. */
-export const LEADS = /^colonnade_hook_runner_leads\S* 1$/mu;
+export const LEADER_METRIC_PATTERN = /^colonnade_hook_runner_leads\S* 1$/mu;
 const PRIMARY_LOG_ARCHIVE = 'audit-sink.tar.gz';
 const COPY_LOG_ARCHIVE = 'audit-sink-copy.tar.gz';
 
 /** A state folder, its file in a backup, and the scripts that pack and unpack it. */
-export type Folder = Instance & { file: string; pack: string; unpack: string };
+export type StateFolder = Instance & { file: string; pack: string; unpack: string };
 
-function buildStateFolder(site: Installation, instance: Instance, file: string, subpath = ''): Folder {
-  const dir = stateDir(site, instance.part) + subpath;
+function buildStateFolder(site: Installation, instance: Instance, file: string, subpath = ''): StateFolder {
+  const dir = getStateDir(site, instance.part) + subpath;
   return {
     ...instance,
     file,
@@ -25,18 +31,18 @@ function buildStateFolder(site: Installation, instance: Instance, file: string, 
  * Selects the audit logs and one hook-runner's folder from the reachable hosts. The runners' shared state is in the
  * stream, but only the leader has the generations and whatever its hooks have written.
  */
-export function foldersToSave(site: Installation, leader?: string): Folder[] {
-  const logs = hostsOf(site, 'audit-sink').map((host, index) =>
+export function listFoldersToSave(site: Installation, leader?: string): StateFolder[] {
+  const logs = listHosts(site, 'audit-sink').map((host, index) =>
     buildStateFolder(
       site,
       { part: 'audit-sink', host },
       index === 0 ? PRIMARY_LOG_ARCHIVE : COPY_LOG_ARCHIVE,
     ),
   );
-  const host = leader ?? reachable(site, hostsOf(site, 'hook-runner'))[0];
+  const host = leader ?? filterReachable(site, listHosts(site, 'hook-runner'))[0];
   const runner =
     host === undefined ? [] : [buildStateFolder(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE)];
-  return [...reachable(site, logs), ...runner];
+  return [...filterReachable(site, logs), ...runner];
 }
 
 /**
@@ -44,11 +50,14 @@ export function foldersToSave(site: Installation, leader?: string): Folder[] {
  * replaced host. Only the first hook-runner gets a folder, because two runners with the same one could both hold the
  * lease.
  */
-export function foldersToRestore(site: Installation, { files }: Pick<Manifest, 'files'>): Folder[] {
-  const [primaryHost = '', copyHost] = hostsOf(site, 'audit-sink');
+export function listFoldersToRestore(
+  site: Installation,
+  { files }: Pick<BackupManifest, 'files'>,
+): StateFolder[] {
+  const [primaryHost = '', copyHost] = listHosts(site, 'audit-sink');
   const buildLogFolder = (host: string, file: string, subpath?: string) =>
     buildStateFolder(site, { part: 'audit-sink', host }, file, subpath);
-  const [host = ''] = hostsOf(site, 'hook-runner');
+  const [host = ''] = listHosts(site, 'hook-runner');
   return [
     buildLogFolder(primaryHost, PRIMARY_LOG_ARCHIVE),
     ...(copyHost === undefined
@@ -64,10 +73,10 @@ export function foldersToRestore(site: Installation, { files }: Pick<Manifest, '
 }
 
 /** Returns warnings about what a backup lacks because a host was unreachable. */
-export function describeGaps(site: Installation, folders: readonly Folder[]): string[] {
+export function describeMissingFolders(site: Installation, folders: readonly StateFolder[]): string[] {
   const isMissing = (file: string) => !folders.some((folder) => folder.file === file);
-  const locationHint = site.isCluster ? '' : ` in ${stateDir(site, 'audit-sink')}/earlier`;
-  const [, copyHost = ''] = hostsOf(site, 'audit-sink');
+  const locationHint = site.isCluster ? '' : ` in ${getStateDir(site, 'audit-sink')}/earlier`;
+  const [, copyHost = ''] = listHosts(site, 'audit-sink');
   return [
     ...(site.missing.has(copyHost)
       ? [

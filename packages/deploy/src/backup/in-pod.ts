@@ -3,20 +3,20 @@ import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { poll } from '@colonnade/service-kit/retry';
 import { provisionReplicaSet } from '../apply.ts';
-import { instancesOf, openInstallation } from '../installation.ts';
+import { listInstances, openInstallation } from '../installation.ts';
 import { retry } from '../retry.ts';
-import { ACCOUNT_DIR, BEAT_FILE, SITE_FILE } from '../runtimes/kubernetes/pods.ts';
-import { keepProvisioned } from '../runtimes/kubernetes/provisioner.ts';
-import { listAllStreams, noteBackup, provisionStreams } from '../servers/nats.ts';
+import { HEARTBEAT_FILE, POD_CONFIG_FILE, SERVICE_ACCOUNT_DIR } from '../runtimes/kubernetes/pods.ts';
+import { runProvisioner } from '../runtimes/kubernetes/provisioner.ts';
+import { listAllStreams, provisionStreams, recordBackupTime } from '../servers/nats.ts';
 import { requireEmptyDatabase } from '../servers/outside-mongodb.ts';
-import { probe } from '../servers/probe.ts';
-import { messageOf } from '../text.ts';
+import { probeInstance } from '../servers/probe.ts';
+import { getErrorMessage } from '../text.ts';
 import { loadEstate, saveEstate } from './estate.ts';
-import { SILENCE_S } from './manifest.ts';
+import { HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 import { loadStreams, saveStreams } from './streams.ts';
 
 const openSite = () =>
-  openInstallation(SITE_FILE, {
+  openInstallation(POD_CONFIG_FILE, {
     version: '',
     signal: new AbortController().signal,
     say: () => {},
@@ -28,13 +28,15 @@ const openSite = () =>
  * @param scales a list of `KIND/NAME=REPLICAS`
  */
 async function runWatchdog(...scales: string[]): Promise<void> {
-  appendFileSync(BEAT_FILE, '');
-  const readHeartbeat = (): number => statSync(BEAT_FILE).mtimeMs;
+  appendFileSync(HEARTBEAT_FILE, '');
+  const readHeartbeat = (): number => statSync(HEARTBEAT_FILE).mtimeMs;
   let lastHeartbeat = readHeartbeat();
-  while (await poll({ limitMs: SILENCE_S * 1000, pause: 1000 }, () => readHeartbeat() !== lastHeartbeat))
+  while (
+    await poll({ limitMs: HEARTBEAT_TIMEOUT_S * 1000, pause: 1000 }, () => readHeartbeat() !== lastHeartbeat)
+  )
     lastHeartbeat = readHeartbeat();
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port } = process.env;
-  const readAccountFile = (name: string) => readFileSync(`${ACCOUNT_DIR}/${name}`, 'utf8').trim();
+  const readAccountFile = (name: string) => readFileSync(`${SERVICE_ACCOUNT_DIR}/${name}`, 'utf8').trim();
   for (const [workload, replicas] of scales.map((scale) => scale.split('='))) {
     const server = `https://${isIPv6(host) ? `[${host}]` : host}:${port}`;
     const response = await fetch(
@@ -63,8 +65,8 @@ async function load(dir: string, verify?: string): Promise<void> {
   const site = openSite();
   await provisionReplicaSet(site);
   await retry(site, 'MongoDB', () => requireEmptyDatabase(site));
-  for (const instance of instancesOf(site, ['nats', 'exchange']))
-    await retry(site, instance.host, () => probe(site, instance));
+  for (const instance of listInstances(site, ['nats', 'exchange']))
+    await retry(site, instance.host, () => probeInstance(site, instance));
   await loadEstate(site, dir);
   await loadStreams(site, dir, verify === 'true');
   await retry(site, 'the streams', () => provisionStreams(site, false));
@@ -74,9 +76,9 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
   guard: runWatchdog,
   check: () => listAllStreams(openSite()),
   save,
-  note: (timestamp) => noteBackup(openSite(), timestamp),
+  note: (timestamp) => recordBackupTime(openSite(), timestamp),
   load,
-  provision: keepProvisioned,
+  provision: runProvisioner,
   'can-provision': () => Promise.resolve(),
 };
 
@@ -88,6 +90,6 @@ async function main([step = '', ...args]: string[]): Promise<void> {
 }
 
 main(process.argv.slice(2)).catch((error: unknown) => {
-  console.error(messageOf(error));
+  console.error(getErrorMessage(error));
   process.exitCode = 1;
 });

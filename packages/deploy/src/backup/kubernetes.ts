@@ -4,24 +4,24 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { seedBridgeKey } from '../bridge-keys.ts';
-import { hostsOf, type Installation, workloadsOf } from '../installation.ts';
-import { type Part, partOf, SCRATCH_DIR, SERVERS, SERVICES, type Workload } from '../parts.ts';
-import { type Program, readOutput, saveOutput, startProgram, startTar } from '../program.ts';
+import { type Installation, listHosts, listWorkloads } from '../installation.ts';
+import { type Part, SCRATCH_DIR, SERVERS, SERVICES, toPart, type Workload } from '../parts.ts';
+import { type RunningProgram, readOutput, saveOutput, startProgram, startTar } from '../program.ts';
 import { retry } from '../retry.ts';
-import { rootKeyIdOf } from '../root-key/keys.ts';
+import { getRootKeyId } from '../root-key/keys.ts';
 import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/protect.ts';
-import { manifestsOf } from '../runtimes/kubernetes/files.ts';
-import { IN_POD, serversPod, volumePod } from '../runtimes/kubernetes/pods.ts';
-import { recordServers } from '../runtimes/kubernetes/same-servers.ts';
+import { buildManifestGroups } from '../runtimes/kubernetes/files.ts';
+import { buildServerBackupPod, buildVolumeBackupPod, IN_POD_PROGRAM } from '../runtimes/kubernetes/pods.ts';
+import { recordServerLayout } from '../runtimes/kubernetes/same-servers.ts';
 import { OWNER_FILE } from '../runtimes/kubernetes/start.ts';
 import { TLS_ROTATOR } from '../runtimes/kubernetes/tls-rotator.ts';
-import { claimOf, workloadOf } from '../runtimes/kubernetes/workloads.ts';
-import { digest, messageOf } from '../text.ts';
-import { type Folder, foldersToRestore, LEADS } from './folders.ts';
-import { ESTATE, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
-import { prepareOwnFiles } from './own-files.ts';
-import { kubectl, livePodsOf, type Pod, startPod, withoutSignal } from './pods.ts';
-import type { Source } from './source.ts';
+import { buildVolumeClaim, getWorkloadRef } from '../runtimes/kubernetes/workloads.ts';
+import { computeDigest, getErrorMessage } from '../text.ts';
+import { LEADER_METRIC_PATTERN, listFoldersToRestore, type StateFolder } from './folders.ts';
+import { type BackupManifest, ESTATE_FILE, LAST_BACKUP_FILE, PAUSED_SERVICES } from './manifest.ts';
+import { restoreOperatorFiles } from './own-files.ts';
+import { type BackupPod, buildLivePodSelector, kubectl, startPod, withoutSignal } from './pods.ts';
+import type { BackupSource } from './source.ts';
 
 /** The estate and streams are staged in this folder inside the pod. */
 const STAGING_DIR = `${SCRATCH_DIR}/backup`;
@@ -30,13 +30,13 @@ const PRINT_PAGE_SCRIPT =
   'fetch(process.argv[1], { signal: AbortSignal.timeout(5000) }).then((page) => page.text()).then(console.log, console.log)';
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
-export async function reachCluster(site: Installation): Promise<Source> {
+export async function openClusterSource(site: Installation): Promise<BackupSource> {
   const keySecret = await requireOwnCluster(site);
   const replicas = new Map<Workload, number>();
-  for (const part of workloadsOf(site, PAUSED))
-    replicas.set(part, (await fetchReplicaCount(site, part)) || hostsOf(site, partOf(part)).length);
-  const scales = [...replicas].map(([part, count]) => `${workloadOf(part)}=${count}`);
-  const pod = await startPod(site, 'backup', serversPod(site, scales));
+  for (const part of listWorkloads(site, PAUSED_SERVICES))
+    replicas.set(part, (await fetchReplicaCount(site, part)) || listHosts(site, toPart(part)).length);
+  const scales = [...replicas].map(([part, count]) => `${getWorkloadRef(part)}=${count}`);
+  const pod = await startPod(site, 'backup', buildServerBackupPod(site, scales));
   const paused = new Set<Workload>();
   const resume = async (part: Workload) => {
     const currentReplicas = await fetchReplicaCount(withoutSignal(site), part);
@@ -47,24 +47,24 @@ export async function reachCluster(site: Installation): Promise<Source> {
   };
   return {
     async check() {
-      await readOutput(pod.start(`node ${IN_POD} check`));
+      await readOutput(pod.start(`node ${IN_POD_PROGRAM} check`));
       // This comes second, because after files from a wrong folder, it is the real key that looks unused.
       await warnAboutUnusedKeys(site, keySecret);
     },
     findLeader: () => findLeader(site, pod, replicas.get('hook-runner') ?? 1),
     async pause(parts) {
       await using stack = new AsyncDisposableStack();
-      for (const part of workloadsOf(site, parts)) {
+      for (const part of listWorkloads(site, parts)) {
         paused.add(part);
         stack.defer(() => resume(part));
         await scale(site, part, 0);
       }
-      for (const part of workloadsOf(site, parts)) await waitUntilStopped(site, part);
+      for (const part of listWorkloads(site, parts)) await waitUntilStopped(site, part);
       return stack.move();
     },
     saveServers: (dir) =>
       pipe(
-        pod.start(`node ${IN_POD} save ${STAGING_DIR} >&2; tar -czf - -C ${STAGING_DIR} .`),
+        pod.start(`node ${IN_POD_PROGRAM} save ${STAGING_DIR} >&2; tar -czf - -C ${STAGING_DIR} .`),
         startTar(site, '-xzf', '-', '--no-same-owner', '--no-overwrite-dir', '-C', dir),
       ),
     async saveFolder(folder, file) {
@@ -73,20 +73,25 @@ export async function reachCluster(site: Installation): Promise<Source> {
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
-    remember: (timestamp) => recordTimestamp(site, LAST_BACKUP, timestamp),
-    noteBackup: (timestamp) => readOutput(pod.start(`node ${IN_POD} note ${timestamp}`)),
+    remember: (timestamp) => recordTimestamp(site, LAST_BACKUP_FILE, timestamp),
+    noteBackup: (timestamp) => readOutput(pod.start(`node ${IN_POD_PROGRAM} note ${timestamp}`)),
     untilReady: (parts) => waitUntilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.leave() : await pod[Symbol.asyncDispose]()),
   };
 }
 
 /** Asks every runner, including those that kubectl has added. */
-async function findLeader(site: Installation, pod: Pod, runnerCount: number): Promise<string | undefined> {
+async function findLeader(
+  site: Installation,
+  pod: BackupPod,
+  runnerCount: number,
+): Promise<string | undefined> {
   if (runnerCount < 2) return undefined;
   for (let index = 0; index < runnerCount; index += 1) {
     const host = `hook-runner-${index}.hook-runner.${site.description.kubernetes}.svc`;
     const url = `http://${host}:${site.ports['hook-runner']}/metrics`;
-    if (LEADS.test(await readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`)))) return host;
+    if (LEADER_METRIC_PATTERN.test(await readOutput(pod.start(`node -e '${PRINT_PAGE_SCRIPT}' ${url}`))))
+      return host;
   }
   return undefined;
 }
@@ -98,7 +103,7 @@ async function findLeader(site: Installation, pod: Pod, runnerCount: number): Pr
 export async function restoreInCluster(
   site: Installation,
   dir: string,
-  manifest: Manifest,
+  manifest: BackupManifest,
   verify: boolean,
 ): Promise<void> {
   checkRootKeys(site);
@@ -110,10 +115,10 @@ export async function restoreInCluster(
   }
   seedBridgeKey(site.secrets);
   protectRootKeys(site);
-  await prepareOwnFiles(site, dir);
-  recordServers(site);
+  await restoreOperatorFiles(site, dir);
+  recordServerLayout(site);
   // A cluster has one tls-rotator, so a trial restore must not take its permissions away.
-  const groups = manifestsOf(site).filter(([group]) => group !== TLS_ROTATOR);
+  const groups = buildManifestGroups(site).filter(([group]) => group !== TLS_ROTATOR);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
   // Hold back the provisioning pod, which would create empty streams.
@@ -122,14 +127,14 @@ export async function restoreInCluster(
   await apply(groups.flatMap(([group, items]) => (isEarly(group) ? items : [])));
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadServers(site, dir, manifest, verify);
-  for (const folder of foldersToRestore(site, manifest)) {
-    await apply([claimOf(site, folder)]);
+  for (const folder of listFoldersToRestore(site, manifest)) {
+    await apply([buildVolumeClaim(site, folder)]);
     await using volume = await startVolumePod(site, folder);
     // Without an owner, the volume would be taken for one from 0.5.0, whose Secret may still be in the namespace.
-    const unpack = `${folder.unpack}; echo ${rootKeyIdOf(site)} >${OWNER_FILE}`;
+    const unpack = `${folder.unpack}; echo ${getRootKeyId(site)} >${OWNER_FILE}`;
     await readOutput(volume.start(unpack), createReadStream(path.join(dir, folder.file)));
   }
-  await recordTimestamp(site, LAST_BACKUP, manifest.created_at);
+  await recordTimestamp(site, LAST_BACKUP_FILE, manifest.created_at);
   site.say('starting the services');
   await apply(groups.flatMap(([group, items]) => (isEarly(group) ? [] : items)));
   await waitUntilReady(site, SERVICES);
@@ -141,15 +146,15 @@ export async function restoreInCluster(
 async function loadServers(
   site: Installation,
   dir: string,
-  { streams }: Manifest,
+  { streams }: BackupManifest,
   verify: boolean,
 ): Promise<void> {
-  await using pod = await startPod(site, 'backup', serversPod(site, []));
-  const files = [ESTATE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
+  await using pod = await startPod(site, 'backup', buildServerBackupPod(site, []));
+  const files = [ESTATE_FILE, ...streams.flatMap((name) => [`${name}.json`, `${name}.snapshot`])];
   await pipe(
     startTar(site, '-czf', '-', '-C', dir, ...files),
     pod.start(
-      `mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD} load ${STAGING_DIR} ${verify}`,
+      `mkdir ${STAGING_DIR}; tar -xzf - -C ${STAGING_DIR}; node ${IN_POD_PROGRAM} load ${STAGING_DIR} ${verify}`,
     ),
   );
 }
@@ -161,10 +166,10 @@ async function loadServers(
  */
 export async function requireOwnCluster(site: Installation): Promise<string> {
   const outputFlag = '--output=jsonpath={.spec.template.spec.volumes[?(@.name=="secret")].secret.secretName}';
-  const name = await kubectl(site, ['get', workloadOf('crypto-kms'), outputFlag]);
+  const name = await kubectl(site, ['get', getWorkloadRef('crypto-kms'), outputFlag]);
   const { data } = JSON.parse(await kubectl(site, ['get', 'secret', name, '--output=json']));
   const read = (file: string) => String(Buffer.from(data[`0.${file}`] ?? '', 'base64'));
-  if ((read('root-key.id') || digest(read('kms-root-key'))) === rootKeyIdOf(site)) return name;
+  if ((read('root-key.id') || computeDigest(read('kms-root-key'))) === getRootKeyId(site)) return name;
   throw new ColonnadeError(
     'misconfigured',
     `the namespace ${site.description.kubernetes} has another root key than ${site.secrets.path('root-key')}: check "kubectl config current-context"`,
@@ -182,27 +187,27 @@ async function warnAboutUnusedKeys(site: Installation, activeSecret: string): Pr
       );
   } catch (error) {
     // A backup does not need the right to list Secrets.
-    site.say(`warning: cannot look for unused root keys: ${messageOf(error)}`);
+    site.say(`warning: cannot look for unused root keys: ${getErrorMessage(error)}`);
   }
 }
 
-function startVolumePod(site: Installation, folder: Folder) {
-  const { name } = claimOf(site, folder).metadata;
-  return startPod(site, `backup-${name}`, volumePod(site, name));
+function startVolumePod(site: Installation, folder: StateFolder) {
+  const { name } = buildVolumeClaim(site, folder).metadata;
+  return startPod(site, `backup-${name}`, buildVolumeBackupPod(site, name));
 }
 
 /**
  * Pipes one program's output into another.
  * @throws ColonnadeError `unavailable` with the errors of both
  */
-async function pipe(producer: Program, consumer: Program): Promise<void> {
+async function pipe(producer: RunningProgram, consumer: RunningProgram): Promise<void> {
   producer.input.end();
   const consumerDone = readOutput(consumer, producer.output).finally(() => producer.output.destroy());
   const failures = (await Promise.allSettled([producer.ended, consumerDone])).filter(
     (result) => result.status === 'rejected',
   );
   if (failures.length > 0)
-    throw new ColonnadeError('unavailable', failures.map(({ reason }) => messageOf(reason)).join('; '));
+    throw new ColonnadeError('unavailable', failures.map(({ reason }) => getErrorMessage(reason)).join('; '));
 }
 
 /**
@@ -217,27 +222,29 @@ export const recordTimestamp = (site: Installation, key: string, timestamp: stri
   ]);
 
 const fetchReplicaCount = async (site: Installation, part: Workload) =>
-  Number(await kubectl(site, ['get', workloadOf(part), '--output=jsonpath={.spec.replicas}']));
+  Number(await kubectl(site, ['get', getWorkloadRef(part), '--output=jsonpath={.spec.replicas}']));
 
 /** Scaling to zero also works with an autoscaler, which ignores a workload that has no replicas. */
 const scale = (site: Installation, part: Workload, count: number) =>
-  kubectl(site, ['scale', workloadOf(part), `--replicas=${count}`]);
+  kubectl(site, ['scale', getWorkloadRef(part), `--replicas=${count}`]);
 
 const waitUntilStopped = (site: Installation, part: Workload) =>
   retry(site, `${part} to stop`, async () => {
-    const pods = await kubectl(site, ['get', 'pods', ...livePodsOf(part), '--output=name']);
+    const pods = await kubectl(site, ['get', 'pods', ...buildLivePodSelector(part), '--output=name']);
     if (pods !== '') throw new Error(`still there: ${pods.replaceAll('\n', ', ')}`);
   });
 
 async function waitUntilReady(site: Installation, parts: readonly Part[]): Promise<void> {
-  for (const part of workloadsOf(site, parts)) {
+  for (const part of listWorkloads(site, parts)) {
     await retry(site, part, async () => {
-      const { spec, status } = JSON.parse(await kubectl(site, ['get', workloadOf(part), '--output=json']));
+      const { spec, status } = JSON.parse(
+        await kubectl(site, ['get', getWorkloadRef(part), '--output=json']),
+      );
       const ready = status.readyReplicas ?? 0;
       // kubectl may have scaled the service below its count in colonnade.yaml.
-      const expected = Math.min(spec.replicas || 1, hostsOf(site, partOf(part)).length);
+      const expected = Math.min(spec.replicas || 1, listHosts(site, toPart(part)).length);
       if (ready < expected)
-        throw new Error(`${ready} of ${expected} pods are ready: see "kubectl logs ${workloadOf(part)}"`);
+        throw new Error(`${ready} of ${expected} pods are ready: see "kubectl logs ${getWorkloadRef(part)}"`);
     });
   }
 }

@@ -3,21 +3,21 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { z } from 'zod';
 import { hashFile } from '../hash-file.ts';
-import { writePrivate } from '../secrets.ts';
-import { messageOf } from '../text.ts';
+import { writePrivateFile } from '../secrets.ts';
+import { getErrorMessage } from '../text.ts';
 
 const MANIFEST_FILE = 'backup.json';
-export const ESTATE = 'estate.db';
+export const ESTATE_FILE = 'estate.db';
 /** The file in `secrets` that records the time of the last backup. */
-export const LAST_BACKUP = 'last-backup';
+export const LAST_BACKUP_FILE = 'last-backup';
 /** The file in `secrets` that records the time of the newest backup that passed a test restore. */
-export const LAST_PROVEN = 'last-proven-backup';
+export const LAST_PROVEN_BACKUP_FILE = 'last-proven-backup';
 /** Services whose state folder is in a backup. */
-export const FOLDERS = ['audit-sink', 'hook-runner'] as const;
+export const STATE_FOLDER_SERVICES = ['audit-sink', 'hook-runner'] as const;
 /** Services that stop for a backup. */
-export const PAUSED = ['pillar-api', ...FOLDERS] as const;
+export const PAUSED_SERVICES = ['pillar-api', ...STATE_FOLDER_SERVICES] as const;
 /** Paused services restart after this many seconds without a heartbeat from the CLI. */
-export const SILENCE_S = 120;
+export const HEARTBEAT_TIMEOUT_S = 120;
 
 const zName = z.string().regex(/^\w[\w.-]*$/u);
 const zBackupManifest = z.object({
@@ -31,25 +31,25 @@ const zBackupManifest = z.object({
   files: z.record(zName, z.string()),
 });
 
-export type Manifest = z.infer<typeof zBackupManifest>;
+export type BackupManifest = z.infer<typeof zBackupManifest>;
 
 /** Syncs the files of a backup to the disk, and then writes the file that marks it as complete. */
 export async function writeManifest(
   dir: string,
-  metadata: Omit<Manifest, 'format' | 'files'>,
-): Promise<Manifest> {
-  const manifest: Manifest = { format: 1, ...metadata, files: {} };
+  metadata: Omit<BackupManifest, 'format' | 'files'>,
+): Promise<BackupManifest> {
+  const manifest: BackupManifest = { format: 1, ...metadata, files: {} };
   for (const name of await readdir(dir)) {
     await using file = await open(path.join(dir, name), 'r+');
     await file.sync();
     manifest.files[name] = await hashFile(path.join(dir, name));
   }
-  writePrivate(path.join(dir, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`);
+  writePrivateFile(path.join(dir, MANIFEST_FILE), `${JSON.stringify(manifest, null, 2)}\n`);
   return manifest;
 }
 
 /** @throws ColonnadeError `misconfigured` if the folder is not a complete backup */
-export async function readManifest(dir: string): Promise<Manifest> {
+export async function readManifest(dir: string): Promise<BackupManifest> {
   return await readFile(path.join(dir, MANIFEST_FILE), 'utf8')
     .then((text) => zBackupManifest.parse(JSON.parse(text)))
     .catch(() => {
@@ -64,7 +64,7 @@ export async function readManifest(dir: string): Promise<Manifest> {
  * Verifies the checksum of every file in a backup.
  * @throws ColonnadeError `misconfigured` if the folder is not a backup, `unprocessable` if it is damaged
  */
-export async function verifyBackup(dir: string): Promise<Manifest> {
+export async function verifyBackup(dir: string): Promise<BackupManifest> {
   const manifest = await readManifest(dir);
   await verifyFiles(dir, manifest);
   return manifest;
@@ -73,14 +73,14 @@ export async function verifyBackup(dir: string): Promise<Manifest> {
 /**
  * @throws ColonnadeError `unprocessable`, listing the missing or changed files; `unavailable` if a file cannot be read
  */
-export async function verifyFiles(dir: string, manifest: Manifest): Promise<void> {
+export async function verifyFiles(dir: string, manifest: BackupManifest): Promise<void> {
   const damaged: string[] = [];
   for (const [name, hash] of Object.entries(manifest.files)) {
     const actualHash = await hashFile(path.join(dir, name)).catch((error: NodeJS.ErrnoException) => {
       if (['ENOENT', 'EISDIR', 'ENOTDIR'].includes(error.code ?? '')) return undefined;
       throw new ColonnadeError(
         'unavailable',
-        `this machine could not read ${name} of ${dir}: ${messageOf(error)}`,
+        `this machine could not read ${name} of ${dir}: ${getErrorMessage(error)}`,
       );
     });
     if (actualHash !== hash) damaged.push(name);

@@ -1,25 +1,30 @@
 // Prepares the files that a restore needs from the operator's folder, other than the secrets.
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
-import { DEPLOYED_HOOKS, HOOKS, type OwnFile, readTexts } from '../config/own-files.ts';
-import { CLIENT_SECRET } from '../config/sign-in.ts';
-import { type Installation, stateDir } from '../installation.ts';
-import { writeOwnFiles } from '../lost-own-files.ts';
+import {
+  DEPLOYED_HOOKS_FILE,
+  HOOKS_DIR_NAME,
+  type OperatorFile,
+  readTextFiles,
+} from '../config/own-files.ts';
+import { CLIENT_SECRET_FILE } from '../config/sign-in.ts';
+import { getStateDir, type Installation } from '../installation.ts';
+import { writeOperatorSuppliedFiles } from '../lost-own-files.ts';
 import { readOutput, startTar } from '../program.ts';
-import { scratch } from '../scratch.ts';
+import { createTempDir } from '../scratch.ts';
 import { HOOKS_ARCHIVE } from './folders.ts';
 
 /**
  * Fills in the operator's folder from a backup, and warns about files that backups never contain.
  * @throws ColonnadeError `misconfigured`; `unavailable` if tar fails
  */
-export async function prepareOwnFiles(site: Installation, dir: string): Promise<void> {
+export async function restoreOperatorFiles(site: Installation, dir: string): Promise<void> {
   // tar treats a relative path that contains a colon as a remote host.
   const archive = path.resolve(dir, HOOKS_ARCHIVE);
   if (existsSync(archive)) await restoreHooks(site, archive);
-  if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET))
+  if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET_FILE))
     site.say(
-      `warning: ${site.secrets.path(CLIENT_SECRET)} is missing. Unless Colonnade is registered with the issuer as a public client, people cannot sign in until you add the file and apply`,
+      `warning: ${site.secrets.path(CLIENT_SECRET_FILE)} is missing. Unless Colonnade is registered with the issuer as a public client, people cannot sign in until you add the file and apply`,
     );
 }
 
@@ -31,34 +36,34 @@ export async function prepareOwnFiles(site: Installation, dir: string): Promise<
  */
 async function restoreHooks(site: Installation, archive: string): Promise<void> {
   const missingHooks = (await readDeployedHooks(site, archive))
-    .map((hook) => ({ ...hook, name: `${HOOKS}/${hook.name}` }))
+    .map((hook) => ({ ...hook, name: `${HOOKS_DIR_NAME}/${hook.name}` }))
     .filter(({ name }) => !existsSync(path.join(site.dir, name)));
   if (missingHooks.length === 0) return;
   const names = missingHooks.map(({ name }) => name).join(', ');
-  if (existsSync(path.join(site.dir, HOOKS))) {
+  if (existsSync(path.join(site.dir, HOOKS_DIR_NAME))) {
     site.say(
       `warning: these hooks are in the backup but not in your folder, so the restore leaves them out: ${names}`,
     );
     return;
   }
-  writeOwnFiles(site, missingHooks);
+  writeOperatorSuppliedFiles(site, missingHooks);
   site.say(`took from the backup: ${names}`);
 }
 
-async function readDeployedHooks(site: Installation, archive: string): Promise<OwnFile[]> {
-  const requiredMembers = [`./${DEPLOYED_HOOKS}`, `./${HOOKS}/`];
+async function readDeployedHooks(site: Installation, archive: string): Promise<OperatorFile[]> {
+  const requiredMembers = [`./${DEPLOYED_HOOKS_FILE}`, `./${HOOKS_DIR_NAME}/`];
   const members = (await readOutput(startTar(site, '-tzf', archive))).split('\n');
   if (!requiredMembers.every((member) => members.includes(member))) return [];
-  await using copy = await scratch();
+  await using copy = await createTempDir();
   await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', copy.dir, ...requiredMembers));
   const root = realpathSync(copy.dir);
-  const deployed = readFileSync(path.join(root, DEPLOYED_HOOKS), 'utf8').split('\n');
+  const deployed = readFileSync(path.join(root, DEPLOYED_HOOKS_FILE), 'utf8').split('\n');
   // Hooks can write to that folder, so ignore symlinks, which could copy a file from this machine to a host.
   const isRealPath = (file: string) => existsSync(file) && realpathSync(file) === file;
-  return readTexts(
-    path.join(root, HOOKS),
+  return readTextFiles(
+    path.join(root, HOOKS_DIR_NAME),
     (name) =>
-      deployed.includes(`${stateDir(site, 'hook-runner')}/${HOOKS}/${name}`) &&
-      isRealPath(path.join(root, HOOKS, name)),
+      deployed.includes(`${getStateDir(site, 'hook-runner')}/${HOOKS_DIR_NAME}/${name}`) &&
+      isRealPath(path.join(root, HOOKS_DIR_NAME, name)),
   );
 }

@@ -1,19 +1,19 @@
 // The pods through which a backup reaches the servers and volumes in Kubernetes.
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
-import { type Program, readOutput, startProgram } from '../program.ts';
+import { type RunningProgram, readOutput, startProgram } from '../program.ts';
 import { retry } from '../retry.ts';
-import { type PodSpec, podTemplate } from '../runtimes/kubernetes/pod-settings.ts';
-import { BEAT_FILE, NAME_LABEL, selectorOf } from '../runtimes/kubernetes/pods.ts';
-import { messageOf } from '../text.ts';
-import { SILENCE_S } from './manifest.ts';
+import { buildPodTemplate, type PodSpec } from '../runtimes/kubernetes/pod-settings.ts';
+import { buildSelector, HEARTBEAT_FILE, NAME_LABEL } from '../runtimes/kubernetes/pods.ts';
+import { getErrorMessage } from '../text.ts';
+import { HEARTBEAT_TIMEOUT_S } from './manifest.ts';
 
 const LABEL = 'colonnade/backup';
 const HEARTBEAT_INTERVAL_MS = 20_000;
 
-export type Pod = AsyncDisposable & {
+export type BackupPod = AsyncDisposable & {
   /** Starts a shell script in the pod. */
-  start(script: string): Program;
+  start(script: string): RunningProgram;
   /** Stops the heartbeats, so that the pod finishes its work and exits by itself. Disposing deletes the pod instead. */
   leave(): void;
 };
@@ -37,7 +37,7 @@ export const withoutSignal = (site: Installation): Installation => ({
 });
 
 /** The kubectl arguments that select a part's pods, except those that have finished. */
-export const livePodsOf = (part: string): string[] => [
+export const buildLivePodSelector = (part: string): string[] => [
   `--selector=${NAME_LABEL}=${part}`,
   '--field-selector=status.phase!=Succeeded,status.phase!=Failed',
 ];
@@ -46,22 +46,27 @@ export const livePodsOf = (part: string): string[] => [
  * Creates a pod and waits until it is running.
  * @throws ColonnadeError `unavailable`, including when another backup owns that pod
  */
-export async function startPod(site: Installation, name: string, spec: PodSpec): Promise<Pod> {
+export async function startPod(site: Installation, name: string, spec: PodSpec): Promise<BackupPod> {
   // Remove pods left behind by a run that crashed.
   const finishedSelector = '--field-selector=status.phase!=Pending,status.phase!=Running';
   await kubectl(site, ['delete', 'pods', `--selector=${LABEL}`, finishedSelector]);
-  const metadata = { name, labels: { ...selectorOf('operator').matchLabels, [LABEL]: 'true' } };
-  const manifest = JSON.stringify({ apiVersion: 'v1', kind: 'Pod', ...podTemplate(site, metadata, spec) });
+  const metadata = { name, labels: { ...buildSelector('operator').matchLabels, [LABEL]: 'true' } };
+  const manifest = JSON.stringify({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    ...buildPodTemplate(site, metadata, spec),
+  });
   await kubectl(site, ['create', '--filename=-'], manifest).catch((error) => {
-    if (!messageOf(error).includes('AlreadyExists')) throw error;
+    if (!getErrorMessage(error).includes('AlreadyExists')) throw error;
     throw new ColonnadeError('unavailable', `another backup or restore is running: it has the pod ${name}`);
   });
   const start = (script: string) =>
     startKubectl(site, ['exec', '--stdin', name, '--', 'sh', '-ec', `ulimit -c 0; ${script}`], `pod ${name}`);
-  const sendHeartbeat = () => readOutput(start(`touch ${BEAT_FILE}`));
+  const sendHeartbeat = () => readOutput(start(`touch ${HEARTBEAT_FILE}`));
   let isDetached = false;
   const warn = (error: unknown) => {
-    if (!isDetached) site.say(`${messageOf(error)}. The pod gives up after ${SILENCE_S} s without contact`);
+    if (!isDetached)
+      site.say(`${getErrorMessage(error)}. The pod gives up after ${HEARTBEAT_TIMEOUT_S} s without contact`);
   };
   const heartbeatTimer = setInterval(() => sendHeartbeat().catch(warn), HEARTBEAT_INTERVAL_MS);
   const detach = () => {

@@ -8,30 +8,30 @@ import {
   AUDIT_ANCHOR_STREAM,
   ColonnadeError,
   decode,
+  getSealedPart,
   KMS_STATE_STREAM,
   LIMITS,
   pillarAad,
-  sealedPart,
   zAuditAnchor,
 } from '@colonnade/contracts';
 import { findOnPath, startNats } from '@colonnade/embedded/servers';
 import { openSqliteSource } from '@colonnade/estate-store';
 import { openRestoredKeys } from '@colonnade/keyring';
-import { hasPackage } from '@colonnade/service-kit/programs';
+import { hasFullPackage } from '@colonnade/service-kit/programs';
 import { connect, nkeyAuthenticator } from '@nats-io/transport-node';
 import type { Installation } from '../installation.ts';
 import { readOutput, startTar } from '../program.ts';
-import { openRootKeys } from '../root-key/keys.ts';
-import { scratch } from '../scratch.ts';
-import { QUIET } from '../servers/nats.ts';
-import { messageOf } from '../text.ts';
-import { damage, isDamage, isSystemError } from './damage.ts';
-import { rehearseEstate } from './estate.ts';
-import { ESTATE, type Manifest } from './manifest.ts';
-import { proveSignIn } from './sign-in.ts';
+import { loadRootKeys } from '../root-key/keys.ts';
+import { createTempDir } from '../scratch.ts';
+import { SILENT_LOGGER } from '../servers/nats.ts';
+import { getErrorMessage } from '../text.ts';
+import { createDamageError, isDamageError, isSystemError } from './damage.ts';
+import { testRestoreEstate } from './estate.ts';
+import { type BackupManifest, ESTATE_FILE } from './manifest.ts';
+import { verifySignIn } from './sign-in.ts';
 import { loadStream } from './streams.ts';
 
-export type Proof = {
+export type TestRestoreResult = {
   rows: number;
   messages: number;
   decrypted: number;
@@ -48,36 +48,42 @@ const MAX_LISTED_SECRETS = 5;
  * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable`, describing the damage; `unavailable` if
  * this machine could not finish a check
  */
-export async function proveBackup(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
-  const { key, oldKey } = openRootKeys(site);
-  await using workspace = await scratch();
+export async function runTestRestore(
+  site: Installation,
+  dir: string,
+  manifest: BackupManifest,
+): Promise<TestRestoreResult> {
+  const { key, oldKey } = loadRootKeys(site);
+  await using workspace = await createTempDir();
   await using server = await startLocalNats(workspace.dir);
   const check = <T>(label: string, runCheck: () => Promise<T>) => {
     site.signal.throwIfAborted();
     site.say(`checking ${label}`);
     return runCheck().catch((error) => {
       site.signal.throwIfAborted();
-      const reason = messageOf(error);
-      if (isDamage(error)) throw damage(`${dir} failed the check of ${label}: ${reason}`);
+      const reason = getErrorMessage(error);
+      if (isDamageError(error)) throw createDamageError(`${dir} failed the check of ${label}: ${reason}`);
       throw new ColonnadeError('unavailable', `this machine could not check ${label} of ${dir}: ${reason}`);
     });
   };
-  const rows = await check('the estate', () => rehearseEstate(dir, workspace.dir));
+  const rows = await check('the estate', () => testRestoreEstate(dir, workspace.dir));
   let messages = 0;
   for (const name of manifest.streams)
     messages += await check(`the stream ${name}`, () => loadStream(server.nats, name, dir, true));
   const decrypt = await check('the keys', async () => {
     if (!manifest.streams.includes(KMS_STATE_STREAM))
-      throw damage(`the stream ${KMS_STATE_STREAM} is missing`);
+      throw createDamageError(`the stream ${KMS_STATE_STREAM} is missing`);
     return await openRestoredKeys(server.bus, workspace.dir, key, oldKey).catch(rethrowAsDamage);
   });
-  const decrypted = await check('the secrets', () => decryptAll(path.join(workspace.dir, ESTATE), decrypt));
+  const decrypted = await check('the secrets', () =>
+    decryptAllSecrets(path.join(workspace.dir, ESTATE_FILE), decrypt),
+  );
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
     lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), workspace.dir));
   // This check comes last, because the services write to the restored copy.
-  if (hasPackage()) await check('the sign-in', () => proveSignIn(site, workspace.dir, server));
-  const signIn = hasPackage()
+  if (hasFullPackage()) await check('the sign-in', () => verifySignIn(site, workspace.dir, server));
+  const signIn = hasFullPackage()
     ? 'works with the root key alone'
     : 'not tried: that needs the whole npm package';
   return { rows, messages, decrypted, audit_lines: lines, sign_in: signIn };
@@ -86,7 +92,7 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
 /** The root key is known to be correct, so any keys that it cannot decrypt must be missing or damaged. */
 function rethrowAsDamage(error: unknown): never {
   const isRefused = error instanceof ColonnadeError && error.code === 'misconfigured';
-  throw isRefused && !isSystemError(error) ? damage(error.message) : error;
+  throw isRefused && !isSystemError(error) ? createDamageError(error.message) : error;
 }
 
 /** Starts a nats-server on the loopback address that accepts only this process and its services. */
@@ -106,14 +112,17 @@ authorization { users: [{ nkey: ${publicKey} }] }\n`;
   const nats = await connect({ servers, authenticator: nkeyAuthenticator(Buffer.from(seed)) });
   stack.defer(() => nats.close());
   const bus = stack.use(
-    await connectBus({ servers, user: 'crypto-kms', nkeySeed: seed, name: 'drill', logger: QUIET }),
+    await connectBus({ servers, user: 'crypto-kms', nkeySeed: seed, name: 'drill', logger: SILENT_LOGGER }),
   );
   const resources = stack.move();
   return { url: servers, seed, nats, bus, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 /** @returns the number of secrets, including their earlier versions */
-export async function decryptAll(estateFile: string, decrypt: Awaited<ReturnType<typeof openRestoredKeys>>) {
+export async function decryptAllSecrets(
+  estateFile: string,
+  decrypt: Awaited<ReturnType<typeof openRestoredKeys>>,
+) {
   await using source = await openSqliteSource(estateFile);
   const failures = new Set<string>();
   let count = 0;
@@ -122,16 +131,16 @@ export async function decryptAll(estateFile: string, decrypt: Awaited<ReturnType
       // A purged version has no value.
       for (const row of rows.filter(({ isSecret, value }) => isSecret && value !== null)) {
         try {
-          decrypt(pillarAad(row), sealedPart(row.value));
+          decrypt(pillarAad(row), getSealedPart(row.value));
           count += 1;
         } catch (error) {
-          failures.add(`${row.name} (pid ${row.pid}): ${messageOf(error)}`);
+          failures.add(`${row.name} (pid ${row.pid}): ${getErrorMessage(error)}`);
         }
       }
     }
   }
   if (failures.size === 0) return count;
-  throw damage(
+  throw createDamageError(
     `${failures.size} cannot be decrypted: ${[...failures].slice(0, MAX_LISTED_SECRETS).join('; ')}`,
   );
 }
@@ -151,7 +160,7 @@ async function checkFolder(site: Installation, bus: Bus, archive: string, workDi
   const anchors = entries.map(({ payload }) => decode(zAuditAnchor, payload));
   const { lines, fault } = await verifyLog(path.join(dir, 'audit.log'), anchors);
   if (fault === undefined) return lines;
-  throw damage(
+  throw createDamageError(
     `${fault.what} in ${fault.file}, line ${fault.line}${fault.detail ? `: ${fault.detail}` : ''}`,
   );
 }

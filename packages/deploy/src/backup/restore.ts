@@ -2,29 +2,29 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServers, startServices } from '../apply.ts';
-import { STARTED, stopEverything } from '../hosts/install.ts';
-import { droppedHosts, readInstalled } from '../hosts/installed.ts';
+import { buildStopAllScript, STARTED_DIR } from '../hosts/install.ts';
+import { listDroppedHosts, readInstalled } from '../hosts/installed.ts';
 import { checkHosts, prepareHosts, preparePrograms, prepareSecrets } from '../hosts/prepare.ts';
-import { runOn } from '../hosts/shell.ts';
-import { type Installation, isRetiring } from '../installation.ts';
-import { warnOfOldCa } from '../master-trust.ts';
+import { runOnHost } from '../hosts/shell.ts';
+import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
+import { warnAboutOldCa } from '../master-trust.ts';
 import { listMastersToRenew } from '../masters.ts';
-import { requireNamedFiles } from '../named-files.ts';
+import { requireReferencedFiles } from '../named-files.ts';
 import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
-import { checkStaysRetired, forgetAdminToken } from '../retirement.ts';
-import { finishRootKeys, proveRootKeys } from '../root-key/hosts.ts';
-import { IF_GONE } from '../root-key/protect.ts';
+import { assertTokenStaysRetired, deleteRetiredAdminToken } from '../retirement.ts';
+import { cleanUpRootKeys, verifyRootKeysOnHosts } from '../root-key/hosts.ts';
+import { LOST_PROTECTOR_ADVICE } from '../root-key/protect.ts';
 import { requireEmptyDatabase } from '../servers/outside-mongodb.ts';
-import { proveOrRetract, rememberProven } from './drill.ts';
-import { loadEstate, mastersIn } from './estate.ts';
-import { describeGaps, foldersToRestore } from './folders.ts';
+import { recordProvenBackup, testRestoreOrClearRecord } from './drill.ts';
+import { loadEstate, readBackupMasters } from './estate.ts';
+import { describeMissingFolders, listFoldersToRestore } from './folders.ts';
 import { restoreInCluster } from './kubernetes.ts';
-import { LAST_BACKUP, type Manifest, readManifest, verifyFiles } from './manifest.ts';
-import { prepareOwnFiles } from './own-files.ts';
-import type { Proof } from './prove.ts';
+import { type BackupManifest, LAST_BACKUP_FILE, readManifest, verifyFiles } from './manifest.ts';
+import { restoreOperatorFiles } from './own-files.ts';
+import type { TestRestoreResult } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
 import { isInbox, loadStreams } from './streams.ts';
-import { forgetProtector, isUnprotecting, writePlainKeys } from './unprotect.ts';
+import { deleteProtectorFiles, isUnprotecting, writePlainKeys } from './unprotect.ts';
 
 type RestoreOptions = {
   /**
@@ -46,16 +46,17 @@ export async function restoreBackup(
   originalSite: Installation,
   dir: string,
   options: RestoreOptions,
-): Promise<{ restored: string } & Partial<Proof>> {
+): Promise<{ restored: string } & Partial<TestRestoreResult>> {
   const manifest = await readManifest(dir);
   // Without a protected root key, the bootstrap token cannot stay retired.
   const unprotects = isUnprotecting(originalSite, manifest);
-  if (!unprotects) checkStaysRetired(originalSite);
+  if (!unprotects) assertTokenStaysRetired(originalSite);
   const unprotectedHint = unprotects
     ? '. If only the lost protector needed them, remove its "settings" instead'
     : '';
-  const hint = originalSite.description.root_key === undefined ? unprotectedHint : `. ${IF_GONE}`;
-  requireNamedFiles(originalSite, `Backups do not include "files", so use your own copy${hint}`);
+  const hint =
+    originalSite.description.root_key === undefined ? unprotectedHint : `. ${LOST_PROTECTOR_ADVICE}`;
+  requireReferencedFiles(originalSite, `Backups do not include "files", so use your own copy${hint}`);
   await requireRootKey(originalSite, dir, manifest);
   if (manifest.streams.some(isInbox) && !originalSite.description.exchange)
     throw new ColonnadeError(
@@ -63,39 +64,43 @@ export async function restoreBackup(
       'the backup has inboxes of subscribers: add "exchange: true" to colonnade.yaml',
     );
   if (!options.verify) await verifyFiles(dir, manifest);
-  const proof = options.verify && (await proveOrRetract(originalSite, dir, manifest));
+  const proof = options.verify && (await testRestoreOrClearRecord(originalSite, dir, manifest));
   const site = unprotects ? await writePlainKeys(originalSite, options.confirm) : originalSite;
   await (site.description.kubernetes
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, { ...options, unprotects }));
-  if (unprotects) forgetProtector(site);
-  for (const gap of describeGaps(site, foldersToRestore(site, manifest))) site.say(gap);
-  if (proof) await rememberProven(site, manifest);
-  for (const notice of forgetAdminToken(site)) site.say(notice);
-  if (isRetiring(site))
+  if (unprotects) deleteProtectorFiles(site);
+  for (const gap of describeMissingFolders(site, listFoldersToRestore(site, manifest))) site.say(gap);
+  if (proof) await recordProvenBackup(site, manifest);
+  for (const notice of deleteRetiredAdminToken(site)) site.say(notice);
+  if (isBootstrapTokenRetired(site))
     site.say('Sign in with "colonnade login", or with the root key: "colonnade deploy login".');
-  for (const step of listMastersToRenew(site, await mastersIn(dir))) site.say(step);
-  warnOfOldCa(site);
+  for (const step of listMastersToRenew(site, await readBackupMasters(dir))) site.say(step);
+  warnAboutOldCa(site);
   return { restored: manifest.created_at, ...proof };
 }
 
 async function restoreOnHosts(
   site: Installation,
   dir: string,
-  manifest: Manifest,
+  manifest: BackupManifest,
   { replace, verify, unprotects }: RestoreOptions & { unprotects: boolean },
 ) {
   const release = await checkHosts(site, true);
   await requireEmptyDatabase(site);
   if (!replace) await Promise.all(site.hosts.map((host) => requireEmpty(site, host)));
   const installed = replace ? await readInstalled(site) : [];
-  if (!unprotects) checkStaysRetired(site, installed);
+  if (!unprotects) assertTokenStaysRetired(site, installed);
   await preparePrograms(site, release);
   prepareSecrets(site);
-  await prepareOwnFiles(site, dir);
-  await proveRootKeys(site, release, site.recoveryKey === undefined ? undefined : IF_GONE);
+  await restoreOperatorFiles(site, dir);
+  await verifyRootKeysOnHosts(
+    site,
+    release,
+    site.recoveryKey === undefined ? undefined : LOST_PROTECTOR_ADVICE,
+  );
   if (replace) {
-    for (const host of droppedHosts(site, installed))
+    for (const host of listDroppedHosts(site, installed))
       site.say(
         `warning: ${host} belonged to this installation, and the restore leaves it as it is. Stop its units, and delete ${CONFIG_ROOT} there`,
       );
@@ -107,18 +112,18 @@ async function restoreOnHosts(
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadEstate(site, dir);
   await loadStreams(site, dir, verify);
-  for (const { host, file, unpack } of foldersToRestore(site, manifest))
-    await runOn(site, host, unpack, createReadStream(path.join(dir, file)));
+  for (const { host, file, unpack } of listFoldersToRestore(site, manifest))
+    await runOnHost(site, host, unpack, createReadStream(path.join(dir, file)));
   // The restored backup is the newest one that this folder knows of, unless it has recorded a later one.
-  if ((site.secrets.find(LAST_BACKUP) ?? '') < manifest.created_at)
-    site.secrets.put(LAST_BACKUP, manifest.created_at);
+  if ((site.secrets.find(LAST_BACKUP_FILE) ?? '') < manifest.created_at)
+    site.secrets.put(LAST_BACKUP_FILE, manifest.created_at);
   await startServices(site, rollout);
-  for (const notice of await finishRootKeys(site)) site.say(notice);
+  for (const notice of await cleanUpRootKeys(site)) site.say(notice);
 }
 
 async function requireEmpty(site: Installation, host: string): Promise<void> {
   const dirs = PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
-  if ((await runOn(site, host, `ls -d ${STARTED} ${dirs} 2>/dev/null || true`)) === '') return;
+  if ((await runOnHost(site, host, `ls -d ${STARTED_DIR} ${dirs} 2>/dev/null || true`)) === '') return;
   throw new ColonnadeError(
     'misconfigured',
     `${host} has data already. With --replace, everything stops and that data is moved aside`,
@@ -129,9 +134,9 @@ async function moveAside(site: Installation, host: string): Promise<void> {
   const asideDir = `${STATE_ROOT}/replaced-${new Date().toISOString().replaceAll(':', '')}`;
   const moves = PARTS.map((part) => `[ ! -e ${STATE_ROOT}/${part} ] || mv ${STATE_ROOT}/${part} ${asideDir}`);
   site.say(`${host}: stopping everything, and moving its data to ${asideDir}`);
-  await runOn(
+  await runOnHost(
     site,
     host,
-    [stopEverything(site, host), `mkdir -p ${asideDir}`, ...moves, `rm -rf ${STARTED}`].join('\n'),
+    [buildStopAllScript(site, host), `mkdir -p ${asideDir}`, ...moves, `rm -rf ${STARTED_DIR}`].join('\n'),
   );
 }

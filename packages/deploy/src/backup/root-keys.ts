@@ -3,25 +3,29 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
-import { hasRootKey, keyIdsOf, openRootKey, ROOT_KEYS } from '../root-key/keys.ts';
+import { hasRootKey, listRootKeyIds, loadRootKey, ROOT_KEY_NAMES } from '../root-key/keys.ts';
 import { decryptWithRecovery } from '../root-key/programs.ts';
-import { writePrivate } from '../secrets.ts';
-import { type Manifest, verifyFiles } from './manifest.ts';
+import { writePrivateFile } from '../secrets.ts';
+import { type BackupManifest, verifyFiles } from './manifest.ts';
 
 /** Copies the age files into a backup, so that a recovery key is enough to restore it. */
 export function saveRootKeys({ secrets }: Installation, dir: string): void {
-  for (const file of ROOT_KEYS.map((name) => `${name}.age`).filter(secrets.has))
-    writePrivate(path.join(dir, file), `${secrets.get(file)}\n`);
+  for (const file of ROOT_KEY_NAMES.map((name) => `${name}.age`).filter(secrets.has))
+    writePrivateFile(path.join(dir, file), `${secrets.get(file)}\n`);
 }
 
 /**
  * Decrypts the root keys in `secrets` or, if there are none, uses a recovery key to decrypt the ones in the backup.
  * @throws ColonnadeError `misconfigured` if none of them is the backup's root key; any error from `verifyFiles`
  */
-export async function requireRootKey(site: Installation, dir: string, manifest: Manifest): Promise<void> {
-  if (!ROOT_KEYS.some((name) => hasRootKey(site, name))) await decryptBackupKeys(site, dir, manifest);
-  for (const name of ROOT_KEYS) openRootKey(site, name);
-  const ids = keyIdsOf(site);
+export async function requireRootKey(
+  site: Installation,
+  dir: string,
+  manifest: BackupManifest,
+): Promise<void> {
+  if (!ROOT_KEY_NAMES.some((name) => hasRootKey(site, name))) await decryptBackupKeys(site, dir, manifest);
+  for (const name of ROOT_KEY_NAMES) loadRootKey(site, name);
+  const ids = listRootKeyIds(site);
   if (ids.includes(manifest.root_key)) return;
   const problem = ids.length === 0 ? 'is missing' : 'is not the root key of this backup';
   const recoveryHint =
@@ -35,10 +39,10 @@ export async function requireRootKey(site: Installation, dir: string, manifest: 
 async function decryptBackupKeys(
   { recoveryKey, openedKeys }: Installation,
   dir: string,
-  manifest: Manifest,
+  manifest: BackupManifest,
 ): Promise<void> {
   if (recoveryKey === undefined) return;
-  for (const name of ROOT_KEYS) {
+  for (const name of ROOT_KEY_NAMES) {
     const hash = manifest.files[`${name}.age`];
     if (hash === undefined) continue;
     // Otherwise a damaged file would look like a wrong recovery key.

@@ -1,14 +1,14 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { startService } from '@colonnade/embedded';
-import { publicKeyOf } from '@colonnade/identity';
-import { type Installation, isRetiring } from '../installation.ts';
+import { derivePublicKey } from '@colonnade/identity';
+import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
 import { signInWithRootKey } from '../key-sign-ins.ts';
-import { tryFor } from '../retry.ts';
-import { openRootKeys } from '../root-key/keys.ts';
+import { tryUntilTimeout } from '../retry.ts';
+import { loadRootKeys } from '../root-key/keys.ts';
 import { openSecrets } from '../secrets.ts';
 import { callApi } from '../servers/http.ts';
-import { ESTATE } from './manifest.ts';
+import { ESTATE_FILE } from './manifest.ts';
 
 const TIMEOUT_MS = 60_000;
 /** pillar-api rate-limits requests that have no valid token. */
@@ -21,17 +21,17 @@ const RETRY_DELAY_MS = 1000;
  * @param workDir the folder with the restored estate
  * @throws Error if a service does not start or rejects the token
  */
-export async function proveSignIn(
+export async function verifySignIn(
   site: Installation,
   workDir: string,
   nats: { url: string; seed: string },
 ): Promise<void> {
   const secrets = openSecrets(path.join(workDir, 'secrets'), true);
   secrets.put('nats.nk', nats.seed);
-  const { key, oldKey } = openRootKeys(site);
-  const root_public_key = publicKeyOf(Buffer.from(key, 'base64'));
+  const { key, oldKey } = loadRootKeys(site);
+  const root_public_key = derivePublicKey(Buffer.from(key, 'base64'));
   secrets.put('sign-in', JSON.stringify({ url: site.url, ...site.description.sign_in, root_public_key }));
-  const bootstrapToken = isRetiring(site) ? undefined : secrets.adminToken();
+  const bootstrapToken = isBootstrapTokenRetired(site) ? undefined : secrets.adminToken();
   const commonEnv = {
     NATS_URL: nats.url,
     NATS_NKEY_SEED_FILE: secrets.path('nats.nk'),
@@ -58,12 +58,12 @@ export async function proveSignIn(
     name: 'pillar-api',
     portVariable: 'HTTP_PORT',
     logFile: path.join(workDir, 'pillar-api.log'),
-    env: { ...commonEnv, HTTP_HOST: '127.0.0.1', STORE_PATH: path.join(workDir, ESTATE) },
+    env: { ...commonEnv, HTTP_HOST: '127.0.0.1', STORE_PATH: path.join(workDir, ESTATE_FILE) },
   });
   const useToken = async (): Promise<void> => {
     const token = bootstrapToken ?? (await signInWithRootKey(site, api.url)).token;
     await callApi({ ...site, apiToken: token }, `${api.url}/tokens`);
   };
-  const failure = await tryFor(site, TIMEOUT_MS, useToken, RETRY_DELAY_MS);
+  const failure = await tryUntilTimeout(site, TIMEOUT_MS, useToken, RETRY_DELAY_MS);
   if (failure !== undefined) throw new Error(`pillar-api refuses a new admin token: ${failure}`);
 }

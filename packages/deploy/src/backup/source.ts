@@ -1,8 +1,8 @@
 import type { Part } from '../parts.ts';
-import type { Folder } from './folders.ts';
+import type { StateFolder } from './folders.ts';
 
 /** The operations that a backup needs, implemented for hosts and for Kubernetes. Each one throws on failure. */
-export type Source = AsyncDisposable & {
+export type BackupSource = AsyncDisposable & {
   /** Checks that every stream responds. */
   check(): Promise<unknown>;
   /** The host of the leading hook-runner, if known. */
@@ -11,7 +11,7 @@ export type Source = AsyncDisposable & {
   pause(parts: readonly Part[]): Promise<AsyncDisposableStack>;
   /** Writes the estate and the streams into a folder. */
   saveServers(dir: string): Promise<void>;
-  saveFolder(folder: Folder, file: string): Promise<void>;
+  saveFolder(folder: StateFolder, file: string): Promise<void>;
   /** Records the time of the last backup for `doctor`. */
   remember(timestamp: string): Promise<unknown>;
   /** Records the time of the last backup for `colonnade health`. */

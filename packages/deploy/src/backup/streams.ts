@@ -2,8 +2,8 @@
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import { FIRST_CREATED, INBOX_PREFIX, isNoResponders } from '@colonnade/bus';
-import { ColonnadeError, quantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { INBOX_PREFIX, isNoResponders, ORIGINAL_CREATED_KEY } from '@colonnade/bus';
+import { ColonnadeError, formatQuantity, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type Msg, millis, type NatsConnection } from '@nats-io/transport-node';
@@ -20,7 +20,7 @@ const UNPACK_TIMEOUT_MS = 30 * 60_000;
 export const isInbox = (stream: string): boolean => stream.startsWith(INBOX_PREFIX);
 const getNatsUser = (stream: string) => (isInbox(stream) ? 'exchange' : 'backup');
 
-export const streamsIn = async (dir: string): Promise<string[]> =>
+export const listSavedStreams = async (dir: string): Promise<string[]> =>
   (await readdir(dir)).flatMap((file) => /^(\w.*)\.snapshot$/u.exec(file)?.[1] ?? []);
 
 /** Writes every stream of NATS and of the exchange into a folder. @throws ColonnadeError `unavailable` */
@@ -34,7 +34,7 @@ export async function saveStreams(site: Installation, dir: string): Promise<void
  * @throws ColonnadeError `conflict` before the first stream is restored, or an error from `loadStream`
  */
 export async function loadStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
-  const names = await streamsIn(dir);
+  const names = await listSavedStreams(dir);
   const conflictingNames = (await listAllStreams(site))
     .map(({ config }) => config.name)
     .filter((name) => names.includes(name));
@@ -83,7 +83,7 @@ async function saveStream(nats: NatsConnection, name: string, created: string, d
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
   const { config, state } = await callJetStream(nats, `$JS.API.STREAM.SNAPSHOT.${name}`, request);
-  config.metadata = { [FIRST_CREATED]: created, ...config.metadata };
+  config.metadata = { [ORIGINAL_CREATED_KEY]: created, ...config.metadata };
   await writeFile(path.join(dir, `${name}.json`), JSON.stringify({ config, state }), { mode: 0o600 });
   await using file = await open(path.join(dir, `${name}.snapshot`), 'wx', 0o600);
   using idleTimer = setTimeout(() => chunks.unsubscribe(), IDLE_TIMEOUT_MS);
@@ -122,7 +122,7 @@ export async function loadStream(
   if (isComplete || !verify) return messages;
   throw new ColonnadeError(
     'unprocessable',
-    `the restored ${name} has ${quantity(messages, 'message')} up to number ${last_seq}, and the backup recorded ${state.messages} up to ${state.last_seq}`,
+    `the restored ${name} has ${formatQuantity(messages, 'message')} up to number ${last_seq}, and the backup recorded ${state.messages} up to ${state.last_seq}`,
   );
 }
 

@@ -1,41 +1,41 @@
 import type { Installation, Instance } from '../installation.ts';
 import { isService, type Part } from '../parts.ts';
-import type { Files } from '../text.ts';
-import { hostNames } from './host-names.ts';
-import { mongodbFiles } from './mongodb.ts';
-import { exchangeFiles, natsFiles } from './nats.ts';
-import { mongodbScripts } from './pod-scripts/mongodb.ts';
-import { natsScripts } from './pod-scripts/nats.ts';
-import { redisScripts, sentinelScripts } from './pod-scripts/redis.ts';
-import { proxyFiles } from './proxy.ts';
-import { redisFiles, sentinelFiles } from './redis.ts';
-import { serviceFiles } from './services.ts';
+import type { FileMap } from '../text.ts';
+import { buildHostsFile } from './host-names.ts';
+import { buildMongodbFiles } from './mongodb.ts';
+import { buildExchangeFiles, buildNatsFiles } from './nats.ts';
+import { buildMongodbScripts } from './pod-scripts/mongodb.ts';
+import { buildNatsScripts } from './pod-scripts/nats.ts';
+import { buildRedisScripts, buildSentinelScripts } from './pod-scripts/redis.ts';
+import { buildProxyFiles } from './proxy.ts';
+import { buildRedisFiles, buildSentinelFiles } from './redis.ts';
+import { buildServiceFiles } from './services.ts';
 
 const SERVER_FILE_BUILDERS = {
-  nats: natsFiles,
-  exchange: exchangeFiles,
-  mongodb: mongodbFiles,
-  redis: redisFiles,
-  sentinel: sentinelFiles,
-  proxy: proxyFiles,
+  nats: buildNatsFiles,
+  exchange: buildExchangeFiles,
+  mongodb: buildMongodbFiles,
+  redis: buildRedisFiles,
+  sentinel: buildSentinelFiles,
+  proxy: buildProxyFiles,
 };
 
 /** On hosts, `deploy apply` checks the servers and hands over their duties. In Kubernetes, each pod does that itself. */
-const POD_SCRIPTS: Partial<Record<Part, (site: Installation, host: string) => Files>> = {
-  nats: (site) => natsScripts(site, 'nats'),
-  exchange: (site) => natsScripts(site, 'exchange'),
-  mongodb: mongodbScripts,
-  redis: redisScripts,
-  sentinel: sentinelScripts,
+const POD_SCRIPTS: Partial<Record<Part, (site: Installation, host: string) => FileMap>> = {
+  nats: (site) => buildNatsScripts(site, 'nats'),
+  exchange: (site) => buildNatsScripts(site, 'exchange'),
+  mongodb: buildMongodbScripts,
+  redis: buildRedisScripts,
+  sentinel: buildSentinelScripts,
 };
 
 /**
  * Builds a process's configuration folder, creating any missing secrets. Every runtime runs the `start` script in it.
  */
-export function filesOf(site: Installation, { part, host }: Instance): Files {
-  if (isService(part)) return serviceFiles(site, part, host);
+export function buildInstanceFiles(site: Installation, { part, host }: Instance): FileMap {
+  if (isService(part)) return buildServiceFiles(site, part, host);
   const runtimeFiles = site.description.kubernetes
     ? POD_SCRIPTS[part]?.(site, host)
-    : hostNames(site, part, host);
+    : buildHostsFile(site, part, host);
   return { ...SERVER_FILE_BUILDERS[part](site, host), ...runtimeFiles };
 }

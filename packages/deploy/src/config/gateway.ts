@@ -1,11 +1,11 @@
 // The gateway is an HAProxy that takes connections from outside a Kubernetes cluster. It passes TLS through, so it
 // never sees a pillar or an event.
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
-import { authority } from '../certificates.ts';
-import type { Description } from '../description.ts';
-import { hostsOf, type Installation } from '../installation.ts';
-import { type Files, sha256 } from '../text.ts';
-import { BRIDGE } from './redis.ts';
+import { ensureCaCertificate } from '../certificates.ts';
+import type { DeployConfig } from '../description.ts';
+import { type Installation, listHosts } from '../installation.ts';
+import { type FileMap, sha256 } from '../text.ts';
+import { BRIDGE_NAME } from './redis.ts';
 
 export const GATEWAY = 'gateway';
 export const GATEWAY_DIR = '/secret';
@@ -21,13 +21,13 @@ export REDIS_PASSWORD="$(cat ${GATEWAY_DIR}/redis-password)"
 `;
 
 /** An entry under `outside` in colonnade.yaml, with the server behind it. */
-export type Entrance = NonNullable<NonNullable<Description['outside']>['bridge']> & {
+export type GatewayEndpoint = NonNullable<NonNullable<DeployConfig['outside']>['bridge']> & {
   name: keyof typeof SERVER_BY_ENDPOINT;
   part: 'redis' | 'exchange';
   port: number;
 };
 
-export function entrancesOf({ description, ports }: Installation): Entrance[] {
+export function listGatewayEndpoints({ description, ports }: Installation): GatewayEndpoint[] {
   return (['bridge', 'exchange'] as const).flatMap((name) => {
     const [endpointConfig, part] = [description.outside?.[name], SERVER_BY_ENDPOINT[name]];
     return endpointConfig
@@ -37,19 +37,19 @@ export function entrancesOf({ description, ports }: Installation): Entrance[] {
 }
 
 /** The pods behind an entrance. Each has a Service of the same name, whose address outlives the pod. */
-export const podsBehind = (site: Installation, { part }: Entrance): string[] =>
-  hostsOf(site, part).map((_, index) => `${part}-${index}`);
+export const listBackendPods = (site: Installation, { part }: GatewayEndpoint): string[] =>
+  listHosts(site, part).map((_, index) => `${part}-${index}`);
 
-export function gatewayFiles(site: Installation): Files {
+export function buildGatewayFiles(site: Installation): FileMap {
   const hasBridge = site.description.outside?.bridge !== undefined;
   const password = hasBridge && site.secrets.get('redis-gateway');
-  const sections = entrancesOf(site).map(
+  const sections = listGatewayEndpoints(site).map(
     (endpoint) =>
       renderFrontend(site, endpoint) +
       (endpoint.name === 'bridge' ? renderBridgeBackends : renderExchangeBackend)(site, endpoint),
   );
   return {
-    'ca.crt': authority(site.secrets),
+    'ca.crt': ensureCaCertificate(site.secrets),
     ...(password && { 'redis-password': password, 'redis-password.sha256': sha256(password) }),
     'haproxy.cfg': `global
   maxconn 8192
@@ -83,20 +83,20 @@ exec haproxy -W -db -f ${GATEWAY_DIR}/haproxy.cfg
 }
 
 /** The ranges are checked here too, because not every cluster enforces network policies. */
-function renderFrontend({ ports }: Installation, { name, part, allow }: Entrance): string {
+function renderFrontend({ ports }: Installation, { name, part, allow }: GatewayEndpoint): string {
   return `frontend ${name}
   bind :${ports[part]}
 ${allow.map((range) => `  acl allowed src ${range}\n`).join('')}  tcp-request connection reject unless allowed
 `;
 }
 
-function renderBridgeBackends(site: Installation, endpoint: Entrance): string {
+function renderBridgeBackends(site: Installation, endpoint: GatewayEndpoint): string {
   const renderBackend = (name: string, interval: string, expected: string): string => `backend ${name}
   timeout connect ${interval}
   option tcp-check
   tcp-check send "AUTH colonnade-gateway \${REDIS_PASSWORD}\\r\\nEXISTS ${BRIDGE_ALIVE_KEY}\\r\\nROLE\\r\\nQUIT\\r\\n"
   tcp-check expect rstring ${expected}[[:space:]]+.3[[:space:]]+.6[[:space:]]+master
-  default-server check check-ssl verify required ca-file ${GATEWAY_DIR}/ca.crt verifyhost ${BRIDGE} inter ${interval} rise 1 fall 2
+  default-server check check-ssl verify required ca-file ${GATEWAY_DIR}/ca.crt verifyhost ${BRIDGE_NAME} inter ${interval} rise 1 fall 2
 ${renderServerLines(site, endpoint)}`;
   return `  # A load balancer's health check sends nothing, and Redis would log it as a TLS error.
   tcp-request inspect-delay 5s
@@ -108,14 +108,14 @@ ${renderBackend('primary_with_mergers', site.isCluster ? '500ms' : '2s', ':1')}$
 }
 
 /** Any server will do, and one that is stopping refuses connections, so these need no checks. */
-function renderExchangeBackend(site: Installation, endpoint: Entrance): string {
+function renderExchangeBackend(site: Installation, endpoint: GatewayEndpoint): string {
   return `  default_backend exchange_servers
 backend exchange_servers
   balance roundrobin
 ${renderServerLines(site, endpoint)}`;
 }
 
-const renderServerLines = (site: Installation, endpoint: Entrance): string =>
-  podsBehind(site, endpoint)
+const renderServerLines = (site: Installation, endpoint: GatewayEndpoint): string =>
+  listBackendPods(site, endpoint)
     .map((pod) => `  server ${pod} ${pod}.${site.description.kubernetes}.svc:${site.ports[endpoint.part]}\n`)
     .join('');

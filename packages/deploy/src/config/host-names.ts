@@ -1,6 +1,6 @@
 import type { Installation, Instance } from '../installation.ts';
 import { isService, type Part } from '../parts.ts';
-import type { Files } from '../text.ts';
+import type { FileMap } from '../text.ts';
 
 /** The file that the runtime mounts over the part's `/etc/hosts`. */
 export const HOSTS_FILE = 'hosts';
@@ -10,7 +10,7 @@ export const HOSTS_FILE = 'hosts';
  * them changes. Addresses are pinned because a hung name server would block a failover, and because HAProxy resolves
  * names only once. Services keep the host's own file, since they also call other hosts.
  */
-export function hostNames(site: Installation, part: Part, host: string): Files {
+export function buildHostsFile(site: Installation, part: Part, host: string): FileMap {
   const addresses = site.facts.get(host)?.addresses;
   if (isService(part) || !site.isCluster) return {};
   // Don't pin addresses for MongoDB. A new member waits for the others to contact it, and they would never find a
@@ -27,7 +27,7 @@ export function hostNames(site: Installation, part: Part, host: string): Files {
  */
 export function keepKnownAddresses(
   site: Installation,
-  installed: readonly (Instance & { files: Files })[],
+  installed: readonly (Instance & { files: FileMap })[],
 ): void {
   for (const { host, part, files } of installed) {
     const facts = site.facts.get(host);

@@ -1,18 +1,18 @@
-import { certificate } from '../certificates.ts';
-import { addressesOf, type Installation, stateDir } from '../installation.ts';
-import { configDir } from '../parts.ts';
-import { type Files, toYaml } from '../text.ts';
+import { ensureCertificate } from '../certificates.ts';
+import { getStateDir, type Installation, listAddresses } from '../installation.ts';
+import { getConfigDir } from '../parts.ts';
+import { type FileMap, toYaml } from '../text.ts';
 
-const DIR = configDir('mongodb');
+const DIR = getConfigDir('mongodb');
 /** The name of both the database and the replica set. */
-export const DATABASE = 'colonnade';
+export const DATABASE_NAME = 'colonnade';
 
 /** The value of STORE_URL. */
-export const mongodbUrl = (site: Installation): string =>
-  `mongodb://${addressesOf(site, 'mongodb').join(',')}/${DATABASE}?replicaSet=${DATABASE}`;
+export const buildMongodbUrl = (site: Installation): string =>
+  `mongodb://${listAddresses(site, 'mongodb').join(',')}/${DATABASE_NAME}?replicaSet=${DATABASE_NAME}`;
 
-export function mongodbFiles(site: Installation, host: string): Files {
-  const { 'tls.key': key, ...certificates } = certificate(site.secrets, `mongodb-${host}`, [host]);
+export function buildMongodbFiles(site: Installation, host: string): FileMap {
+  const { 'tls.key': key, ...certificates } = ensureCertificate(site.secrets, `mongodb-${host}`, [host]);
   const tls = {
     mode: 'requireTLS',
     certificateKeyFile: `${DIR}/tls.pem`,
@@ -25,10 +25,10 @@ export function mongodbFiles(site: Installation, host: string): Files {
     'members.key': site.secrets.get('mongodb-members'),
     'mongod.conf': toYaml({
       net: { port: site.ports.mongodb, bindIp: '0.0.0.0', unixDomainSocket: { enabled: false }, tls },
-      replication: { replSetName: DATABASE, oplogSizeMB: 2048 },
+      replication: { replSetName: DATABASE_NAME, oplogSizeMB: 2048 },
       security: { authorization: 'enabled', keyFile: `${DIR}/members.key` },
       setParameter: { enableLocalhostAuthBypass: false, shutdownTimeoutMillisForSignaledShutdown: 3000 },
-      storage: { dbPath: stateDir(site, 'mongodb') },
+      storage: { dbPath: getStateDir(site, 'mongodb') },
       systemLog: { quiet: true },
     }),
     start: `exec mongod --config ${DIR}/mongod.conf\n`,

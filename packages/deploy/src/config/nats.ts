@@ -1,11 +1,22 @@
 import { isIP } from 'node:net';
-import { EXCHANGE_PINGS, renderExchangeAccounts, renderNatsConfig, SERVER_PINGS } from '@colonnade/bus';
+import {
+  EXCHANGE_PING_CONFIG,
+  renderExchangeAccounts,
+  renderNatsConfig,
+  SERVER_PING_CONFIG,
+} from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
-import { certificate } from '../certificates.ts';
-import { addressesOf, hostsOf, type Installation, publicNameOf, stateDir } from '../installation.ts';
-import { configDir, type NatsPart } from '../parts.ts';
-import { pathLineOf } from '../shipped/path-line.ts';
-import type { Files } from '../text.ts';
+import { ensureCertificate } from '../certificates.ts';
+import {
+  getPublicHostname,
+  getStateDir,
+  type Installation,
+  listAddresses,
+  listHosts,
+} from '../installation.ts';
+import { getConfigDir, type NatsPart } from '../parts.ts';
+import { renderPathExport } from '../shipped/path-line.ts';
+import type { FileMap } from '../text.ts';
 
 /** Room for the small streams, in addition to AUDIT, EVENTS and the streams sized from them. */
 const SPARE_MIB = 4096;
@@ -25,17 +36,17 @@ const BACKUP_PERMISSIONS = {
 
 /** The only user in the NATS system account. All it can do is remove a replaced host from the cluster. */
 export const PEERS_USER = 'peers';
-export const REMOVE_PEER = '$JS.API.SERVER.REMOVE';
-const PEERS_PERMISSIONS = { publish: [REMOVE_PEER], subscribe: [`_INBOX.${PEERS_USER}.>`] };
+export const REMOVE_PEER_SUBJECT = '$JS.API.SERVER.REMOVE';
+const PEERS_PERMISSIONS = { publish: [REMOVE_PEER_SUBJECT], subscribe: [`_INBOX.${PEERS_USER}.>`] };
 
 /** The value of NATS_URL or EXCHANGE_URL. */
-export const natsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
-  addressesOf(site, part)
+export const buildNatsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
+  listAddresses(site, part)
     .map((address) => `tls://${address}`)
     .join(',');
 
 /** The disk space that the streams may use on each server. */
-export function natsSpaceMib({ description }: Installation): number {
+export function computeNatsCapacityMib({ description }: Installation): number {
   const {
     audit_mib,
     events_mib = DEFAULT_EVENTS_MIB,
@@ -48,14 +59,14 @@ export function natsSpaceMib({ description }: Installation): number {
 }
 
 /** The files of one nats-server for Colonnade's services. */
-export function natsFiles(site: Installation, host: string): Files {
+export function buildNatsFiles(site: Installation, host: string): FileMap {
   const { secrets } = site;
   const keys = BUS_USERS.map((user) => [user, secrets.nkey(user).publicKey]);
   const config = renderNatsConfig({
     serverName: host,
     host: '0.0.0.0',
     port: site.ports.nats,
-    storeDir: stateDir(site, 'nats'),
+    storeDir: getStateDir(site, 'nats'),
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
     moreUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_PERMISSIONS }],
     ...(site.hosts.length > 1 && {
@@ -66,35 +77,35 @@ export function natsFiles(site: Installation, host: string): Files {
       },
     }),
     syncAlways: true,
-    maxFileBytes: natsSpaceMib(site) * 2 ** 20,
+    maxFileBytes: computeNatsCapacityMib(site) * 2 ** 20,
   });
   return buildServerFiles(site, 'nats', host, config);
 }
 
 /** The files of one nats-server for outside services. */
-export function exchangeFiles(site: Installation, host: string): Files {
+export function buildExchangeFiles(site: Installation, host: string): FileMap {
   const config = `server_name: "${host}"
 port: ${site.ports.exchange}
-jetstream { store_dir: "${stateDir(site, 'exchange')}", sync_interval: always }
+jetstream { store_dir: "${getStateDir(site, 'exchange')}", sync_interval: always }
 ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
   return buildServerFiles(site, 'exchange', host, config);
 }
 
 /** Adds TLS and routes. Routes require a certificate from their own CA, plus the cluster's password. */
-function buildServerFiles(site: Installation, part: NatsPart, host: string, serverConfig: string): Files {
+function buildServerFiles(site: Installation, part: NatsPart, host: string, serverConfig: string): FileMap {
   const { secrets, description } = site;
-  const dir = configDir(part);
+  const dir = getConfigDir(part);
   // At an IP address, nats.js expects "localhost" in the certificate. Our releases up to 0.4.0 need that name during an
   // upgrade or a rollback, and so do other people's clients of the exchange.
   const names = [
     host,
     ...(isIP(host) ? ['localhost'] : []),
     ...(description.kubernetes ? listKubernetesNames(site, part) : []),
-    ...(part === 'exchange' ? [publicNameOf(site)] : []),
+    ...(part === 'exchange' ? [getPublicHostname(site)] : []),
   ];
   const files = {
-    ...certificate(secrets, `${part}-${host}`, names),
-    start: `${pathLineOf(site, host, 'nats-server')}exec nats-server -c ${dir}/nats.conf\n`,
+    ...ensureCertificate(secrets, `${part}-${host}`, names),
+    start: `${renderPathExport(site, host, 'nats-server')}exec nats-server -c ${dir}/nats.conf\n`,
     'nats.conf': `${serverConfig}tls { cert_file: "${dir}/tls.crt", key_file: "${dir}/tls.key", timeout: 10 }
 http: "${description.kubernetes ? '0.0.0.0' : '127.0.0.1'}:${site.ports[`${part}Monitor`]}"
 ${site.isCluster ? renderClusterConfig(site, part, host) : ''}`,
@@ -102,8 +113,8 @@ ${site.isCluster ? renderClusterConfig(site, part, host) : ''}`,
   if (!site.isCluster) return files;
   const route =
     part === 'nats'
-      ? certificate(secrets, `route-${host}`, [host], 'routes-ca')
-      : certificate(secrets, `exchange-route-${host}`, [host], 'exchange-routes-ca');
+      ? ensureCertificate(secrets, `route-${host}`, [host], 'routes-ca')
+      : ensureCertificate(secrets, `exchange-route-${host}`, [host], 'exchange-routes-ca');
   return {
     ...files,
     'route.crt': route['tls.crt'],
@@ -122,13 +133,13 @@ function listKubernetesNames({ description, secrets }: Installation, part: NatsP
 }
 
 function renderClusterConfig(site: Installation, part: NatsPart, host: string): string {
-  const [dir, port] = [configDir(part), site.ports[`${part}Routes`]];
+  const [dir, port] = [getConfigDir(part), site.ports[`${part}Routes`]];
   const password = site.secrets.get(`${part}-routes`);
-  const peers = hostsOf(site, part).filter((other) => other !== host);
+  const peers = listHosts(site, part).filter((other) => other !== host);
   // Otherwise servers advertise each other's IP addresses, which are not in the certificates.
   const advertise = isIP(host) ? '' : `  advertise: "${host}:${port}"\n`;
-  const clientPings = part === 'nats' ? SERVER_PINGS : EXCHANGE_PINGS;
-  const routePings = SERVER_PINGS.replaceAll(/^(?=.)/gmu, '  ');
+  const clientPings = part === 'nats' ? SERVER_PING_CONFIG : EXCHANGE_PING_CONFIG;
+  const routePings = SERVER_PING_CONFIG.replaceAll(/^(?=.)/gmu, '  ');
   // By default, a server takes up to two minutes to drop its clients, which is longer than a pod may take to stop.
   const lameDuck = site.description.kubernetes ? 'lame_duck_grace_period: 3s\nlame_duck_duration: 30s\n' : '';
   return `${lameDuck}${clientPings}cluster {

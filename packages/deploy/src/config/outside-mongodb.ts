@@ -1,26 +1,29 @@
 // How to log in to a replica set that the operator runs, which `mongodb` in colonnade.yaml names.
 import type { Installation } from '../installation.ts';
-import { type MongoPlace, parseMongoUrl } from '../mongodb-url.ts';
+import { type MongoLocation, parseMongoUrl } from '../mongodb-url.ts';
 
 /** `admin` is the user that backups and restores log in as. */
-export const ACCOUNTS = ['pillar-api', 'pillar-merger', 'admin'] as const;
-export type Account = (typeof ACCOUNTS)[number];
+export const MONGODB_ACCOUNTS = ['pillar-api', 'pillar-merger', 'admin'] as const;
+export type MongodbAccount = (typeof MONGODB_ACCOUNTS)[number];
 
 /** The optional file in `secrets` with the CA of the replica set. */
-export const OUTSIDE_CA = 'mongodb-ca.crt';
+export const EXTERNAL_MONGODB_CA_FILE = 'mongodb-ca.crt';
 
 /** The names have a prefix because other applications may share the replica set. */
-export const outsideUserOf = (account: string): string => `colonnade-${account}`;
+export const getExternalUsername = (account: string): string => `colonnade-${account}`;
 
 /** Whether a file in `secrets` holds a password that only the operator can change. */
-export const isOutsidePassword = ({ description }: Installation, name: string): boolean =>
-  description.mongodb !== undefined && ACCOUNTS.some((account) => name === `mongodb-${account}`);
+export const isExternalMongodbPassword = ({ description }: Installation, name: string): boolean =>
+  description.mongodb !== undefined && MONGODB_ACCOUNTS.some((account) => name === `mongodb-${account}`);
 
-export function outsidePlaceOf({ description, secrets }: Installation, account: Account): MongoPlace {
+export function getExternalMongodbLocation(
+  { description, secrets }: Installation,
+  account: MongodbAccount,
+): MongoLocation {
   return {
     ...parseMongoUrl(String(description.mongodb)),
-    user: outsideUserOf(account),
+    user: getExternalUsername(account),
     password: secrets.get(`mongodb-${account}`),
-    ...(secrets.has(OUTSIDE_CA) && { tls: { caFile: secrets.path(OUTSIDE_CA) } }),
+    ...(secrets.has(EXTERNAL_MONGODB_CA_FILE) && { tls: { caFile: secrets.path(EXTERNAL_MONGODB_CA_FILE) } }),
   };
 }

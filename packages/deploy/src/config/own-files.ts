@@ -3,14 +3,14 @@ import { isUtf8 } from 'node:buffer';
 import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Installation, stateDir } from '../installation.ts';
-import { configDir, type Service } from '../parts.ts';
-import { type Files, quote } from '../text.ts';
+import { getStateDir, type Installation } from '../installation.ts';
+import { getConfigDir, type Service } from '../parts.ts';
+import { type FileMap, shellQuote } from '../text.ts';
 
 /** The name of the hooks folder, both next to colonnade.yaml and in hook-runner's state folder. */
-export const HOOKS = 'hooks.d';
+export const HOOKS_DIR_NAME = 'hooks.d';
 /** A file in hook-runner's state folder that lists the hooks installed from the operator's folder. */
-export const DEPLOYED_HOOKS = 'deployed-hooks';
+export const DEPLOYED_HOOKS_FILE = 'deployed-hooks';
 
 /** The only hooks that hook-runner ships enabled. */
 export const REFRESH_HOOKS = ['finished', 'failed'].map(
@@ -20,17 +20,17 @@ export const REFRESH_HOOKS = ['finished', 'failed'].map(
 const SHIPPED_HOOKS_DIR = 'services/hook-runner/hooks.d';
 
 /** `mode` is in `chmod` syntax. */
-export type OwnFile = { name: string; text: string; mode: string };
+export type OperatorFile = { name: string; text: string; mode: string };
 
 /** The path of an operator's file for a service, relative to colonnade.yaml. */
-export const ownPathOf = (service: Service, file: string): string => `files/${service}/${file}`;
+export const getOperatorFilePath = (service: Service, file: string): string => `files/${service}/${file}`;
 
 /** The setting that corresponds to a file name written by `deploy`. */
-export const settingOf = (file: string): string => `${file.toUpperCase().replaceAll('-', '_')}_FILE`;
+export const toFileSettingName = (file: string): string => `${file.toUpperCase().replaceAll('-', '_')}_FILE`;
 
 /** The files of `files/SERVICE`, such as an audit policy. @throws ColonnadeError `misconfigured` */
-export function ownFiles(site: Installation, service: Service): Files {
-  const files = readTexts(path.join(site.dir, 'files', service));
+export function readOperatorFiles(site: Installation, service: Service): FileMap {
+  const files = readTextFiles(path.join(site.dir, 'files', service));
   const invalidFile = files.find(({ name }) => !/^[\w.-]+$/u.test(name));
   if (invalidFile)
     throw new ColonnadeError(
@@ -44,12 +44,12 @@ export function ownFiles(site: Installation, service: Service): Files {
  * Builds a script that installs the files of `hooks.d` into HOOKS_DIR, after removing those from its previous run.
  * @throws ColonnadeError `misconfigured`
  */
-export function ownHooks(site: Installation): { files: Files; script: string } {
-  const hooks = readTexts(path.join(site.dir, HOOKS));
-  const listFile = `${stateDir(site, 'hook-runner')}/${DEPLOYED_HOOKS}`;
+export function buildHookInstaller(site: Installation): { files: FileMap; script: string } {
+  const hooks = readTextFiles(path.join(site.dir, HOOKS_DIR_NAME));
+  const listFile = `${getStateDir(site, 'hook-runner')}/${DEPLOYED_HOOKS_FILE}`;
   const installs = hooks.map(({ name, mode }, index) => {
-    const target = `"$HOOKS_DIR"/${quote(name)}`;
-    return `echo ${target} >>${listFile}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
+    const target = `"$HOOKS_DIR"/${shellQuote(name)}`;
+    return `echo ${target} >>${listFile}; install -D -m ${mode} ${getConfigDir('hook-runner')}/hook-${index} ${target}\n`;
   });
   // Install the refresh hook ourselves. hook-runner adds it only to folders that it creates, and `install` would create
   // the folder first.
@@ -68,10 +68,10 @@ export function ownHooks(site: Installation): { files: Files; script: string } {
 const HOOK_INSTALL_PATTERN = /install -D -m (\d+) \S+\/(hook-\d+) "\$HOOKS_DIR"\/'((?:[^']|'\\'')*)'$/gmu;
 
 /**
- * Parses the output of `ownHooks`.
+ * Parses the output of `buildHookInstaller`.
  * @returns the hooks, keyed by their file name in `files`
  */
-export function hooksIn(files: Files): Map<string, OwnFile> {
+export function parseInstalledHooks(files: FileMap): Map<string, OperatorFile> {
   const matches = [...(files.start ?? '').matchAll(HOOK_INSTALL_PATTERN)];
   return new Map(
     matches.flatMap(([, mode = '', file = '', quoted = '']) => {
@@ -85,7 +85,7 @@ export function hooksIn(files: Files): Map<string, OwnFile> {
  * Reads the files under a folder, with names relative to it.
  * @throws ColonnadeError `misconfigured`
  */
-export function readTexts(dir: string, shouldInclude = (_name: string) => true): OwnFile[] {
+export function readTextFiles(dir: string, shouldInclude = (_name: string) => true): OperatorFile[] {
   return globSync('**', { cwd: dir })
     .filter(shouldInclude)
     .sort()

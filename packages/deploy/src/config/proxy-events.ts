@@ -1,4 +1,4 @@
-import { type Installation, instancesOf, portOf } from '../installation.ts';
+import { getInstancePort, type Installation, listInstances } from '../installation.ts';
 
 /** Lines for the proxy's two frontends, and the backends that they name. */
 type EventRouting = { clients: string; peers: string; backends: string };
@@ -12,16 +12,16 @@ const ACLS = `  acl is_event path /events /events/next /events/ack
  * them. A probe with `?events=N` reaches this host's Nth process.
  * @param renderPeerLine builds the `server` line for another host's proxy
  */
-export function routeEvents(
+export function buildEventRouting(
   site: Installation,
   host: string,
   renderPeerLine: (other: string, options: string) => string,
 ): EventRouting {
-  const eventInstances = instancesOf(site, ['pillar-api']).filter(({ copy }) => copy !== undefined);
+  const eventInstances = listInstances(site, ['pillar-api']).filter(({ copy }) => copy !== undefined);
   if (eventInstances.length === 0) return { clients: '', peers: '', backends: '' };
   const localInstances = eventInstances.filter((instance) => instance.host === host);
   const localLines = localInstances.map(
-    (instance) => `  server events_${instance.copy} 127.0.0.1:${portOf(site, instance)}\n`,
+    (instance) => `  server events_${instance.copy} 127.0.0.1:${getInstancePort(site, instance)}\n`,
   );
   const peerLines = [...Map.groupBy(eventInstances, (instance) => instance.host)].flatMap(
     ([other, { length }]) => (other === host ? [] : renderPeerLine(other, `weight ${length}`)),

@@ -1,12 +1,12 @@
 import { isIP } from 'node:net';
 import { PROBLEM_MEDIA_TYPE } from '@colonnade/contracts';
-import { certificate } from '../certificates.ts';
-import { hostsOf, type Installation, publicNameOf } from '../installation.ts';
-import { configDir } from '../parts.ts';
-import type { Files } from '../text.ts';
-import { routeEvents } from './proxy-events.ts';
+import { ensureCertificate } from '../certificates.ts';
+import { getPublicHostname, type Installation, listHosts } from '../installation.ts';
+import { getConfigDir } from '../parts.ts';
+import type { FileMap } from '../text.ts';
+import { buildEventRouting } from './proxy-events.ts';
 
-const DIR = configDir('proxy');
+const DIR = getConfigDir('proxy');
 /**
  * HAProxy verifies host names but not IP addresses, so all proxies share this name. It is also sent as SNI, because 3.3
  * and later would otherwise send the request's Host, and verify that instead.
@@ -33,15 +33,15 @@ const NO_API_ERROR_BODY = JSON.stringify({
  * HAProxy terminates TLS for the local pillar-api, and falls back to the other hosts if that one is down or not
  * installed. It also avoids a pillar-api that calls itself unfit, unless all of them do.
  */
-export function proxyFiles(site: Installation, host: string): Files {
-  const { 'tls.key': key, ...certificates } = certificate(site.secrets, `proxy-${host}`, [
+export function buildProxyFiles(site: Installation, host: string): FileMap {
+  const { 'tls.key': key, ...certificates } = ensureCertificate(site.secrets, `proxy-${host}`, [
     host,
-    publicNameOf(site),
+    getPublicHostname(site),
     PEER_NAME,
   ]);
   const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;
   const mutualTls = `${tls} verify required ca-file ${DIR}/ca.crt`;
-  const hasApi = hostsOf(site, 'pillar-api').includes(host);
+  const hasApi = listHosts(site, 'pillar-api').includes(host);
   const local = hasApi ? `  server local 127.0.0.1:${site.ports['pillar-api']}\n` : '';
   const renderPeerLine = (other: string, options: string): string => {
     // Otherwise a name that does not resolve keeps the proxy from starting.
@@ -51,7 +51,7 @@ export function proxyFiles(site: Installation, host: string): Files {
   // List all other hosts as peers, so that moving a pillar-api does not change the other proxies. A peer with no
   // pillar-api simply fails its health check.
   const peers = site.hosts.filter((other) => other !== host).map((other) => renderPeerLine(other, 'backup'));
-  const eventRouting = routeEvents(site, host, renderPeerLine);
+  const eventRouting = buildEventRouting(site, host, renderPeerLine);
   const renderBackendBody = (checks: string) => `  option forwardfor
   option httpchk GET /healthz
   option redispatch 1

@@ -1,18 +1,18 @@
 import { globSync } from 'node:fs';
 import path from 'node:path';
-import { BRIDGE_ALIVE_KEY, LIMITS, mergerAclRules } from '@colonnade/contracts';
-import { serverSettings } from '@colonnade/embedded/servers';
-import { certificate } from '../certificates.ts';
-import { hostsOf, type Installation, type Instance, imageOf, stateDir } from '../installation.ts';
-import { configDir, PROGRAMS } from '../parts.ts';
-import type { Secrets } from '../secrets.ts';
-import { type Files, sha256 } from '../text.ts';
+import { BRIDGE_ALIVE_KEY, buildMergerAclRules, LIMITS } from '@colonnade/contracts';
+import { getExtraRedisSettings } from '@colonnade/embedded/servers';
+import { ensureCertificate } from '../certificates.ts';
+import { getImage, getStateDir, type Installation, type Instance, listHosts } from '../installation.ts';
+import { getConfigDir, SERVER_PROGRAMS } from '../parts.ts';
+import type { SecretsFolder } from '../secrets.ts';
+import { type FileMap, sha256 } from '../text.ts';
 
 /**
  * The name that the Sentinels use for Redis. It is in every Redis and Sentinel certificate, because Salt checks only
  * one name.
  */
-export const BRIDGE = 'colonnade-bridge';
+export const BRIDGE_NAME = 'colonnade-bridge';
 
 const FAILOVER_ACL =
   '+multi +exec +slaveof +replicaof +failover +ping +subscribe +publish +role +info +config|rewrite +client|setname +client|kill +script|kill';
@@ -20,27 +20,27 @@ const SENTINEL_QUERY_ACL =
   '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|sentinels +subscribe &+switch-master';
 
 /** The ACL rule for a Sentinel's clients, which have no password. */
-export const SENTINEL_CLIENTS = `default reset on nopass ${SENTINEL_QUERY_ACL}`;
+export const SENTINEL_CLIENT_ACL = `default reset on nopass ${SENTINEL_QUERY_ACL}`;
 
 /** The masters that have a Redis user. */
-export const mastersIn = (secrets: Secrets): string[] =>
+export const listMasterIds = (secrets: SecretsFolder): string[] =>
   globSync('*/users.acl', { cwd: secrets.path('masters') })
     .sort()
     .map((file) => path.dirname(file));
 
 /** The certificate that a Redis or Sentinel server presents to the masters. */
-export const bridgeCertificateOf = ({ part, host }: Instance) => ({
+export const getBridgeCertificateSpec = ({ part, host }: Instance) => ({
   name: `${part}-${host}`,
-  hosts: [host, BRIDGE],
+  hosts: [host, BRIDGE_NAME],
 });
 
-function buildTlsFiles({ secrets }: Installation, instance: Instance): Files {
-  const { name, hosts } = bridgeCertificateOf(instance);
-  return certificate(secrets, name, hosts);
+function buildTlsFiles({ secrets }: Installation, instance: Instance): FileMap {
+  const { name, hosts } = getBridgeCertificateSpec(instance);
+  return ensureCertificate(secrets, name, hosts);
 }
 
 /** The lines of users.acl. They are the same on every Redis, so that a failover never locks out a Salt master. */
-export function redisUsers({ secrets, description }: Installation): string[] {
+export function buildRedisAclLines({ secrets, description }: Installation): string[] {
   const renderUser = (name: string) =>
     `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
   return [
@@ -48,21 +48,21 @@ export function redisUsers({ secrets, description }: Installation): string[] {
     `${renderUser('admin')} ~* &* +@all`,
     `${renderUser('replica')} +psync +replconf +ping`,
     `${renderUser('sentinel')} &__sentinel__:hello ${FAILOVER_ACL}`,
-    `user pillar-merger ${mergerAclRules(secrets.get('redis-merger')).join(' ')}`,
+    `user pillar-merger ${buildMergerAclRules(secrets.get('redis-merger')).join(' ')}`,
     ...(description.outside?.bridge ? [`${renderUser('gateway')} +role +exists %R~${BRIDGE_ALIVE_KEY}`] : []),
-    ...mastersIn(secrets).map((id) => secrets.get(`masters/${id}/users.acl`)),
+    ...listMasterIds(secrets).map((id) => secrets.get(`masters/${id}/users.acl`)),
   ];
 }
 
 /**
  * Builds the files for one Redis server. Replies contain decrypted secrets, so they must never reach a disk or a log.
  */
-export function redisFiles(site: Installation, host: string): Files {
-  const server = site.description.image ? imageOf(site, 'redis') : site.facts.get(host)?.redisVersion;
-  const extraSettings = serverSettings(server ?? '');
+export function buildRedisFiles(site: Installation, host: string): FileMap {
+  const server = site.description.image ? getImage(site, 'redis') : site.facts.get(host)?.redisVersion;
+  const extraSettings = getExtraRedisSettings(server ?? '');
   return {
     ...buildTlsFiles(site, { part: 'redis', host }),
-    'users.acl': `${redisUsers(site).join('\n')}\n`,
+    'users.acl': `${buildRedisAclLines(site).join('\n')}\n`,
     'redis.conf': `${renderListenerConfig(site, 'redis')}
 masteruser colonnade-replica
 masterauth ${site.secrets.get('redis-replica')}
@@ -83,30 +83,30 @@ proto-max-bulk-len ${LIMITS.redisBulkBytes}
 client-query-buffer-limit ${LIMITS.redisQueryBufferBytes}
 maxmemory-clients ${LIMITS.redisClientsBytes}
 ${extraSettings.map((line) => `${line}\n`).join('')}`,
-    start: redisStart(site, host),
+    start: buildRedisStartScript(site, host),
   };
 }
 
 /** @param roleScript lines that may change `$role` */
-export function redisStart(site: Installation, host: string, roleScript = ''): string {
-  const [firstHost] = hostsOf(site, 'redis');
+export function buildRedisStartScript(site: Installation, host: string, roleScript = ''): string {
+  const [firstHost] = listHosts(site, 'redis');
   return `# Redis writes the role that the Sentinels give it into its file. Only that line outlives a restart.
-cd ${stateDir(site, 'redis')}
+cd ${getStateDir(site, 'redis')}
 role='${host === firstHost ? '' : `replicaof ${firstHost} ${site.ports.redis}`}'
 [ ! -e redis.conf ] || role=$(sed -n '/^replicaof /p' redis.conf)
-${roleScript}{ cat ${configDir('redis')}/redis.conf; echo "$role"; } >next.conf
+${roleScript}{ cat ${getConfigDir('redis')}/redis.conf; echo "$role"; } >next.conf
 mv next.conf redis.conf
 exec ${getRedisProgram(site, host)} "$PWD/redis.conf"
 `;
 }
 
 /** The files of one Sentinel. A client without a password can only ask where the servers are. */
-export function sentinelFiles(site: Installation, host: string): Files {
+export function buildSentinelFiles(site: Installation, host: string): FileMap {
   const password = site.secrets.get('sentinel');
-  const configFile = `${configDir('sentinel')}/sentinel.conf`;
+  const configFile = `${getConfigDir('sentinel')}/sentinel.conf`;
   return {
     ...buildTlsFiles(site, { part: 'sentinel', host }),
-    'users.acl': `user ${SENTINEL_CLIENTS}\nuser colonnade-sentinel on #${sha256(password)} &* +@all\n`,
+    'users.acl': `user ${SENTINEL_CLIENT_ACL}\nuser colonnade-sentinel on #${sha256(password)} &* +@all\n`,
     'sentinel.conf': `${renderListenerConfig(site, 'sentinel')}
 sentinel myid ${sha256(host).slice(0, 40)}
 sentinel resolve-hostnames yes
@@ -114,18 +114,18 @@ sentinel announce-hostnames yes
 sentinel announce-ip ${host}
 sentinel sentinel-user colonnade-sentinel
 sentinel sentinel-pass ${password}
-sentinel monitor ${BRIDGE} ${hostsOf(site, 'redis')[0]} ${site.ports.redis} 2
-${hostsOf(site, 'redis')
+sentinel monitor ${BRIDGE_NAME} ${listHosts(site, 'redis')[0]} ${site.ports.redis} 2
+${listHosts(site, 'redis')
   .slice(1)
-  .map((replica) => `sentinel known-replica ${BRIDGE} ${replica} ${site.ports.redis}`)
+  .map((replica) => `sentinel known-replica ${BRIDGE_NAME} ${replica} ${site.ports.redis}`)
   .join('\n')}
-sentinel auth-user ${BRIDGE} colonnade-sentinel
-sentinel auth-pass ${BRIDGE} ${site.secrets.get('redis-sentinel')}
-sentinel down-after-milliseconds ${BRIDGE} 3000
-sentinel failover-timeout ${BRIDGE} 10000
+sentinel auth-user ${BRIDGE_NAME} colonnade-sentinel
+sentinel auth-pass ${BRIDGE_NAME} ${site.secrets.get('redis-sentinel')}
+sentinel down-after-milliseconds ${BRIDGE_NAME} 3000
+sentinel failover-timeout ${BRIDGE_NAME} 10000
 `,
     start: `# A Sentinel keeps what it learns in its file, so only a changed configuration replaces that file.
-cd ${stateDir(site, 'sentinel')}
+cd ${getStateDir(site, 'sentinel')}
 cmp -s ${configFile} given.conf || { cp ${configFile} sentinel.conf; cp ${configFile} given.conf; }
 exec ${getRedisProgram(site, host)} "$PWD/sentinel.conf" --sentinel
 `,
@@ -133,10 +133,10 @@ exec ${getRedisProgram(site, host)} "$PWD/sentinel.conf" --sentinel
 }
 
 const getRedisProgram = ({ facts }: Installation, host: string): string =>
-  facts.get(host)?.redisProgram ?? PROGRAMS.redis.program;
+  facts.get(host)?.redisProgram ?? SERVER_PROGRAMS.redis.program;
 
 function renderListenerConfig(site: Installation, part: 'redis' | 'sentinel'): string {
-  const dir = configDir(part);
+  const dir = getConfigDir(part);
   return `bind 0.0.0.0
 port 0
 tls-port ${site.ports[part]}
@@ -146,5 +146,5 @@ tls-cert-file ${dir}/tls.crt
 tls-key-file ${dir}/tls.key
 tls-ca-cert-file ${dir}/ca.crt
 aclfile ${dir}/users.acl
-dir ${stateDir(site, part)}`;
+dir ${getStateDir(site, part)}`;
 }

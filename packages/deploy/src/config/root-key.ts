@@ -1,9 +1,14 @@
 // How crypto-kms gets its root keys.
 import type { Installation } from '../installation.ts';
-import { CONFIG_ROOT, configDir } from '../parts.ts';
-import { extensionsOf, findKeyId, type RootKeyName, rootKeysInUse } from '../root-key/keys.ts';
-import { RECIPES } from '../root-key/programs.ts';
-import { type Files, quote } from '../text.ts';
+import { CONFIG_ROOT, getConfigDir } from '../parts.ts';
+import {
+  findKeyId,
+  listRequiredKeyExtensions,
+  listRootKeysInUse,
+  type RootKeyName,
+} from '../root-key/keys.ts';
+import { RECIPES_DIR } from '../root-key/programs.ts';
+import { type FileMap, shellQuote } from '../text.ts';
 
 /**
  * Holds the keys that each host has encrypted for its TPM. The ciphertext changes every time, so it is kept apart from
@@ -12,31 +17,32 @@ import { type Files, quote } from '../text.ts';
 export const TPM_DIR = `${CONFIG_ROOT}/credentials`;
 
 /** Exists only while the regular check of the TPM is failing, and holds the cause. */
-export const TPM_FAULT_FILE = '/run/colonnade-tpm-check/fault';
+export const TPM_FAILURE_FILE = '/run/colonnade-tpm-check/fault';
 
 /** crypto-kms sets RETRY_EXIT_CODE only for its regular checks, so a reported fault never keeps it from starting. */
-const REPORT_TPM_FAILURE_SCRIPT = `if [ -n "$RETRY_EXIT_CODE" ] && cat ${TPM_FAULT_FILE} >&2 2>/dev/null; then exit "$RETRY_EXIT_CODE"; fi`;
+const REPORT_TPM_FAILURE_SCRIPT = `if [ -n "$RETRY_EXIT_CODE" ] && cat ${TPM_FAILURE_FILE} >&2 2>/dev/null; then exit "$RETRY_EXIT_CODE"; fi`;
 
 const PREFIXES = { 'root-key': 'KMS_ROOT_KEY', 'old-root-key': 'KMS_OLD_ROOT_KEY' } as const;
 
 /** The setting for the command that decrypts a protected key. */
-export const commandSettingOf = (name: RootKeyName): string => `${PREFIXES[name]}_COMMAND`;
+export const getKeyCommandSetting = (name: RootKeyName): string => `${PREFIXES[name]}_COMMAND`;
 
 /** A key's file in `TPM_DIR`. It is named after the key's ID, so the name survives a rotation. */
-export const tpmFileOf = (site: Installation, name: RootKeyName): string =>
+export const getTpmFileName = (site: Installation, name: RootKeyName): string =>
   `root-key-${findKeyId(site, name)}`;
 
 /** The files in `TPM_DIR` that crypto-kms needs. */
-export const tpmFilesOf = (site: Installation): string[] =>
-  site.description.root_key?.tpm ? rootKeysInUse(site).map((name) => tpmFileOf(site, name)) : [];
+export const listTpmFiles = (site: Installation): string[] =>
+  site.description.root_key?.tpm ? listRootKeysInUse(site).map((name) => getTpmFileName(site, name)) : [];
 
 /**
  * Each setting is either a command or the contents of a plain file. Without `root_key`, a missing root key is created.
  */
-export function rootKeySettings(site: Installation): Record<string, string | { text: string }> {
+export function buildRootKeySettings(site: Installation): Record<string, string | { text: string }> {
   const { secrets, description } = site;
-  const settings = rootKeysInUse(site).map((name) => {
-    if (description.root_key !== undefined) return [commandSettingOf(name), buildDecryptCommand(site, name)];
+  const settings = listRootKeysInUse(site).map((name) => {
+    if (description.root_key !== undefined)
+      return [getKeyCommandSetting(name), buildDecryptCommand(site, name)];
     return [`${PREFIXES[name]}_FILE`, { text: name === 'root-key' ? secrets.rootKey() : secrets.get(name) }];
   });
   return Object.fromEntries(settings);
@@ -45,19 +51,19 @@ export function rootKeySettings(site: Installation): Record<string, string | { t
 function buildDecryptCommand(site: Installation, name: RootKeyName): string {
   const unwrap = site.description.root_key?.unwrap;
   if (unwrap === undefined)
-    return `${REPORT_TPM_FAILURE_SCRIPT}; cat "$CREDENTIALS_DIRECTORY/${tpmFileOf(site, name)}"`;
+    return `${REPORT_TPM_FAILURE_SCRIPT}; cat "$CREDENTIALS_DIRECTORY/${getTpmFileName(site, name)}"`;
   // Every runtime starts a service in the folder of its release.
-  return `base64 -d ${configDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${RECIPES}" sh -c ${quote(unwrap)}`;
+  return `base64 -d ${getConfigDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${RECIPES_DIR}" sh -c ${shellQuote(unwrap)}`;
 }
 
 /**
  * The protected key files that crypto-kms holds, keyed by their names in `secrets`. A wrapped key is base64-encoded.
  */
-export function protectedKeyFiles(site: Installation): Files {
+export function getProtectedKeyFiles(site: Installation): FileMap {
   const { root_key, kubernetes } = site.description;
   if (root_key === undefined) return {};
-  const files = rootKeysInUse(site)
-    .flatMap((name) => extensionsOf(site, name).map((extension) => `${name}.${extension}`))
+  const files = listRootKeysInUse(site)
+    .flatMap((name) => listRequiredKeyExtensions(site, name).map((extension) => `${name}.${extension}`))
     // Only hosts need the age file, which `deploy recover` reads back.
     .filter((file) => !(kubernetes && file.endsWith('.age')));
   return Object.fromEntries(files.map((file) => [file, site.secrets.get(file)]));

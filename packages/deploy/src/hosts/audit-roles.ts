@@ -1,14 +1,14 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { hostsOf, type Installation } from '../installation.ts';
-import type { Installed } from './installed.ts';
+import { type Installation, listHosts } from '../installation.ts';
+import type { InstalledInstance } from './installed.ts';
 
 /**
  * Checks that no host switches between the first audit log and its copy. Each log has its own position in the stream,
  * and only the first has anchors.
  * @throws ColonnadeError `misconfigured` if a host would continue its log in the other role
  */
-export function checkAuditRoles(site: Installation, installed: readonly Installed[]): void {
-  const desiredHosts = hostsOf(site, 'audit-sink');
+export function checkAuditRoles(site: Installation, installed: readonly InstalledInstance[]): void {
+  const desiredHosts = listHosts(site, 'audit-sink');
   for (const { host, files } of installed.filter(({ part }) => part === 'audit-sink')) {
     const isCopy = files.start?.includes("AUDIT_LOG_COPY='true'");
     if (desiredHosts[isCopy ? 0 : 1] !== host) continue;

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { HEALTH_CHECKS } from '@colonnade/contracts';
-import { type Installation, type Instance, partsOn, stateDir } from '../installation.ts';
-import type { Finding } from '../look.ts';
-import { configDir, type Part } from '../parts.ts';
-import { messageOf } from '../text.ts';
-import { runtimeOf } from './install.ts';
-import { runOn, startOn } from './shell.ts';
+import { getStateDir, type Installation, type Instance, listPartsOnHost } from '../installation.ts';
+import type { DoctorFinding } from '../look.ts';
+import { getConfigDir, type Part } from '../parts.ts';
+import { getErrorMessage } from '../text.ts';
+import { getRuntime } from './install.ts';
+import { runOnHost, startOnHost } from './shell.ts';
 
 /** A full disk often has a little space, because processes keep deleting their unfinished files. */
 const FULL_DISK_THRESHOLD_BYTES = 4 * 2 ** 20;
@@ -13,7 +13,7 @@ const FULL_DISK_THRESHOLD_BYTES = 4 * 2 ** 20;
 /** @throws Error if the host's clock differs from ours by too much */
 export async function checkClock(site: Installation, host: string): Promise<string> {
   // Read the clock over an open connection, so that login time does not count as skew.
-  const { input, output, ended } = startOn(site, host, 'echo; read -r go; date +%s');
+  const { input, output, ended } = startOnHost(site, host, 'echo; read -r go; date +%s');
   const readNext = () => Promise.race([once(output, 'data'), ended]);
   await readNext();
   const requestedAtMs = Date.now();
@@ -30,7 +30,7 @@ export async function checkClock(site: Installation, host: string): Promise<stri
 
 /** @throws Error if a state folder has less than 2 GiB free */
 export async function checkDisk(site: Installation, host: string): Promise<string> {
-  const fullest = await findFullestDir(site, host, partsOn(site, host));
+  const fullest = await findFullestDir(site, host, listPartsOnHost(site, host));
   if (fullest === undefined) throw new Error('nothing is installed: run "colonnade deploy apply"');
   const gib = fullest.freeBytes / 2 ** 30;
   if (fullest.freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes) return `${Math.floor(gib)} GiB free`;
@@ -44,36 +44,38 @@ export async function hasFullDisk(site: Installation, { part, host }: Instance):
 
 /** Finds the state folder with the least free space, among those that exist. */
 async function findFullestDir(site: Installation, host: string, parts: readonly Part[]) {
-  const dirs = parts.map((part) => stateDir(site, part));
+  const dirs = parts.map((part) => getStateDir(site, part));
   const script = `df -k --output=avail,file ${dirs.join(' ')} | sed 1d | sort -n | head -n 1`;
-  const [kib, dir] = (await runOn(site, host, script)).split(/\s+/u);
+  const [kib, dir] = (await runOnHost(site, host, script)).split(/\s+/u);
   return dir ? { dir, freeBytes: Number(kib) * 1024 } : undefined;
 }
 
 /** @throws Error if any account but the part's own can read its secrets or state */
-export async function checkRights(site: Installation, host: string): Promise<string> {
-  const findCommands = partsOn(site, host).map((part) => {
-    const [user] = runtimeOf(site, host).owner(part).split(':');
-    return `find -H ${configDir(part)}/* ${stateDir(site, part)} -maxdepth 0 -perm /077 -o ! -user ${user}`;
+export async function checkFilePermissions(site: Installation, host: string): Promise<string> {
+  const findCommands = listPartsOnHost(site, host).map((part) => {
+    const [user] = getRuntime(site, host).owner(part).split(':');
+    return `find -H ${getConfigDir(part)}/* ${getStateDir(site, part)} -maxdepth 0 -perm /077 -o ! -user ${user}`;
   });
-  const exposedPaths = await runOn(site, host, findCommands.join('\n'));
+  const exposedPaths = await runOnHost(site, host, findCommands.join('\n'));
   if (exposedPaths === '') return "each part's files are readable only by its own account";
   throw new Error(`others can read ${exposedPaths.replaceAll('\n', ', ')}: run "colonnade deploy apply"`);
 }
 
 /** systemd units forbid swap, but Docker can do that only for a container with a memory limit. */
-export async function examineSwap(site: Installation, host: string): Promise<Finding[]> {
+export async function checkSwap(site: Installation, host: string): Promise<DoctorFinding[]> {
   if (!site.description.image) return [];
   const check = `swap on ${host}`;
   try {
-    return [{ check, ...judgeSwap(await runOn(site, host, '[ ! -e /proc/swaps ] || cat /proc/swaps')) }];
+    return [
+      { check, ...evaluateSwap(await runOnHost(site, host, '[ ! -e /proc/swaps ] || cat /proc/swaps')) },
+    ];
   } catch (error) {
-    return [{ check, ok: false, detail: messageOf(error) }];
+    return [{ check, ok: false, detail: getErrorMessage(error) }];
   }
 }
 
 /** @param swaps the contents of /proc/swaps. zram devices do not count, because they are in memory */
-export function judgeSwap(swaps: string): Omit<Finding, 'check'> {
+export function evaluateSwap(swaps: string): Omit<DoctorFinding, 'check'> {
   const onDisk = swaps.match(/^\/(?!dev\/zram)\S+/gmu);
   if (onDisk === null) return { ok: true, detail: 'none on disk' };
   const detail = `containers can swap decrypted secrets to ${onDisk.join(', ')}: turn swap off, unless it is encrypted`;

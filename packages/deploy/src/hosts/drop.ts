@@ -1,18 +1,18 @@
-import { FOLDERS } from '../backup/manifest.ts';
-import { isOutsidePassword } from '../config/outside-mongodb.ts';
-import { credentialsIn } from '../credentials.ts';
-import { type Installation, isRetiring, isStateless, reachable } from '../installation.ts';
+import { STATE_FOLDER_SERVICES } from '../backup/manifest.ts';
+import { isExternalMongodbPassword } from '../config/outside-mongodb.ts';
+import { extractCredentials } from '../credentials.ts';
+import { filterReachable, type Installation, isBootstrapTokenRetired, isStateless } from '../installation.ts';
 import { CONFIG_ROOT, PARTS, SERVERS, STATE_ROOT } from '../parts.ts';
-import { isOfRootKey } from '../root-key/keys.ts';
-import { messageOf } from '../text.ts';
-import { stopEverything } from './install.ts';
-import type { Installed } from './installed.ts';
-import { isOwnMark, MARK } from './prepare.ts';
+import { isRootKeyFile } from '../root-key/keys.ts';
+import { getErrorMessage } from '../text.ts';
+import { buildStopAllScript } from './install.ts';
+import type { InstalledInstance } from './installed.ts';
+import { isOwnMarker, MARKER_FILE } from './prepare.ts';
 import { CODE_ROOT } from './release.ts';
-import { runOn } from './shell.ts';
+import { runOnHost } from './shell.ts';
 
 /** The audit log and hook-runner's folder stay, because they may hold the only copy of something. */
-const WIPED_PARTS = PARTS.filter((part) => !FOLDERS.some((service) => service === part));
+const WIPED_PARTS = PARTS.filter((part) => !STATE_FOLDER_SERVICES.some((service) => service === part));
 
 /**
  * Stops a host that was removed from colonnade.yaml, and deletes its secrets and code.
@@ -21,15 +21,15 @@ const WIPED_PARTS = PARTS.filter((part) => !FOLDERS.some((service) => service ==
 export async function dropHost(
   site: Installation,
   host: string,
-  installed: readonly Installed[],
+  installed: readonly InstalledInstance[],
 ): Promise<string | undefined> {
   try {
     await wipe(site, host);
     return undefined;
   } catch (error) {
     const renewals = listSharedSecrets(host, installed)
-      .filter((name) => !(isRetiring(site) && name === 'admin-token'))
-      .filter((name) => !isOutsidePassword(site, name))
+      .filter((name) => !(isBootstrapTokenRetired(site) && name === 'admin-token'))
+      .filter((name) => !isExternalMongodbPassword(site, name))
       .map((name) => `--renew ${name}`);
     const passwordAdvice = site.description.mongodb
       ? ' Change the MongoDB passwords of pillar-api and pillar-merger.'
@@ -37,10 +37,10 @@ export async function dropHost(
     const tokenAdvice = renewals.includes('--renew admin-token')
       ? ' Then delete the old admin token with "colonnade token delete".'
       : '';
-    const keyAdvice = ranServers(host, installed)
+    const keyAdvice = wasServerHost(host, installed)
       ? 'If it ran crypto-kms, change the root key too.'
       : 'If "instances" put other services there, renew their SERVICE.nk too, and for crypto-kms change the root key.';
-    return `${host} was not wiped, and may still be running (${messageOf(error)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${tokenAdvice}${passwordAdvice} ${keyAdvice} Its certificates stay valid until they expire.`;
+    return `${host} was not wiped, and may still be running (${getErrorMessage(error)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${tokenAdvice}${passwordAdvice} ${keyAdvice} Its certificates stay valid until they expire.`;
   } finally {
     for (const owner of [...SERVERS, 'proxy', 'route', 'exchange-route'])
       for (const extension of ['crt', 'key']) site.secrets.remove(`${owner}-${host}.${extension}`);
@@ -48,38 +48,38 @@ export async function dropHost(
 }
 
 async function wipe(site: Installation, host: string): Promise<void> {
-  const marker = await runOn(site, host, `cat ${MARK} 2>/dev/null || true`);
-  if (!isOwnMark(site, marker)) return site.say(`${host}: nothing from this installation was found there`);
+  const marker = await runOnHost(site, host, `cat ${MARKER_FILE} 2>/dev/null || true`);
+  if (!isOwnMarker(site, marker)) return site.say(`${host}: nothing from this installation was found there`);
   // The same machine may still be listed under another name.
   const identify = (target: string) =>
-    runOn(site, target, 'cat /etc/machine-id; cat /proc/sys/kernel/random/boot_id; hostname -I || true');
+    runOnHost(site, target, 'cat /etc/machine-id; cat /proc/sys/kernel/random/boot_id; hostname -I || true');
   const [identity, ...otherIdentities] = await Promise.all(
-    [host, ...reachable(site, site.hosts)].map(identify),
+    [host, ...filterReachable(site, site.hosts)].map(identify),
   );
   if (otherIdentities.includes(identity as string))
     return site.say(`${host}: kept, because colonnade.yaml lists it under another name`);
   const folders = WIPED_PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
   const units = '/etc/systemd/system/colonnade-*.service';
-  await runOn(
+  await runOnHost(
     site,
     host,
-    [stopEverything(site, host), `rm -rf ${units} ${folders} ${CODE_ROOT} ${CONFIG_ROOT}`].join('\n'),
+    [buildStopAllScript(site, host), `rm -rf ${units} ${folders} ${CODE_ROOT} ${CONFIG_ROOT}`].join('\n'),
   );
   site.say(`${host}: stopped, and its secrets are deleted`);
 }
 
 /** Whether the installed NATS servers list this host as a cluster member. */
-export const ranServers = (host: string, installed: readonly Installed[]): boolean =>
+export const wasServerHost = (host: string, installed: readonly InstalledInstance[]): boolean =>
   installed.some(({ files }) => files['nats.conf']?.includes(`@${host}:`));
 
 /** Lists the secrets on a host that grant access to other hosts and that `--renew` can replace. */
-function listSharedSecrets(host: string, installed: readonly Installed[]): string[] {
-  const isServer = ranServers(host, installed);
+function listSharedSecrets(host: string, installed: readonly InstalledInstance[]): string[] {
+  const isServer = wasServerHost(host, installed);
   const secretNames = installed
     .filter(({ part }) => isServer || isStateless(part))
-    .flatMap((instance) => credentialsIn(instance, instance.files))
+    .flatMap((instance) => extractCredentials(instance, instance.files))
     .flatMap(({ name, text }) => (text === undefined ? [] : name))
-    .filter((name) => !/\.(?:crt|key)$|^masters\//u.test(name) && !isOfRootKey(name));
+    .filter((name) => !/\.(?:crt|key)$|^masters\//u.test(name) && !isRootKeyFile(name));
   // The lost host may have had the only hook-runner.
   return [...new Set([...secretNames, ...(isServer ? ['hook-runner.nk'] : [])])];
 }

@@ -1,12 +1,18 @@
 // Every hook-runner must have the same hooks, or a veto could vanish when a standby takes over.
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { HOOKS, hooksIn, type OwnFile, REFRESH_HOOKS, readTexts } from '../config/own-files.ts';
-import { hostsOf, type Installation, reachable, stateDir } from '../installation.ts';
-import type { Finding } from '../look.ts';
+import {
+  HOOKS_DIR_NAME,
+  type OperatorFile,
+  parseInstalledHooks,
+  REFRESH_HOOKS,
+  readTextFiles,
+} from '../config/own-files.ts';
+import { filterReachable, getStateDir, type Installation, listHosts } from '../installation.ts';
+import type { DoctorFinding } from '../look.ts';
 import { sha256 } from '../text.ts';
-import { type Installed, readInstalled } from './installed.ts';
-import { runOn } from './shell.ts';
+import { type InstalledInstance, readInstalled } from './installed.ts';
+import { runOnHost } from './shell.ts';
 
 /** The SHA-256 of each enabled hook, by its path in the hooks folder. */
 type HookHashes = ReadonlyMap<string, string>;
@@ -20,9 +26,9 @@ function toHookHashes(executables: readonly { name: string; hash: string }[]): H
 }
 
 async function readHooks(site: Installation, host: string): Promise<HookHashes> {
-  const script = `cd ${stateDir(site, 'hook-runner')}/${HOOKS} 2>/dev/null || exit 0
+  const script = `cd ${getStateDir(site, 'hook-runner')}/${HOOKS_DIR_NAME} 2>/dev/null || exit 0
 find -L . -type f -perm -100 ! -name '.*' -exec sha256sum --zero {} +`;
-  const lines = [...(await runOn(site, host, script)).matchAll(/(\w{64}) {2}\.\/([^\0]+)/gu)];
+  const lines = [...(await runOnHost(site, host, script)).matchAll(/(\w{64}) {2}\.\/([^\0]+)/gu)];
   return toHookHashes(lines.map(([, hash = '', name = '']) => ({ name, hash })));
 }
 
@@ -30,7 +36,7 @@ const diffHooks = (a: HookHashes, b: HookHashes) =>
   [...new Set([...a.keys(), ...b.keys()])].filter((name) => a.get(name) !== b.get(name)).sort();
 
 /** The hooks that a new runner would have after receiving these files. */
-function computeEnabledHooks(files: readonly OwnFile[]): HookHashes {
+function computeEnabledHooks(files: readonly OperatorFile[]): HookHashes {
   const shipped = REFRESH_HOOKS.filter((name) => !files.some((file) => file.name === name));
   return toHookHashes([
     ...shipped.map((name) => ({ name, hash: '' })),
@@ -43,10 +49,13 @@ function computeEnabledHooks(files: readonly OwnFile[]): HookHashes {
  * @throws ColonnadeError `misconfigured` if it would lack hooks that were changed by hand, or if two runners could lead
  * at once
  */
-export async function checkNewRunners(site: Installation, installed: readonly Installed[]): Promise<void> {
+export async function checkNewRunners(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+): Promise<void> {
   const runners = installed.filter(({ part }) => part === 'hook-runner');
-  const desiredHosts = hostsOf(site, 'hook-runner');
-  const addedHosts = reachable(site, desiredHosts).filter(
+  const desiredHosts = listHosts(site, 'hook-runner');
+  const addedHosts = filterReachable(site, desiredHosts).filter(
     (host) => !runners.some((runner) => runner.host === host),
   );
   if (addedHosts.length === 0) return;
@@ -62,13 +71,14 @@ export async function checkNewRunners(site: Installation, installed: readonly In
         `${host} runs the only hook-runner so far, so list it first in instances.hook-runner`,
       );
     const actualHooks = await readHooks(site, host);
-    const desiredHooks = computeEnabledHooks(readTexts(path.join(site.dir, HOOKS)));
-    const manualChanges = diffHooks(computeEnabledHooks([...hooksIn(files).values()]), actualHooks).filter(
-      (name) => actualHooks.get(name) !== desiredHooks.get(name),
-    );
+    const desiredHooks = computeEnabledHooks(readTextFiles(path.join(site.dir, HOOKS_DIR_NAME)));
+    const manualChanges = diffHooks(
+      computeEnabledHooks([...parseInstalledHooks(files).values()]),
+      actualHooks,
+    ).filter((name) => actualHooks.get(name) !== desiredHooks.get(name));
     if (manualChanges.length > 0)
       throw createRefusal(
-        `these hooks were added, edited or disabled by hand on ${host}, so hook-runner on ${addedHosts.join(', ')} would behave differently: ${manualChanges.join(', ')}. Make the same changes in ${HOOKS} next to colonnade.yaml, or undo them`,
+        `these hooks were added, edited or disabled by hand on ${host}, so hook-runner on ${addedHosts.join(', ')} would behave differently: ${manualChanges.join(', ')}. Make the same changes in ${HOOKS_DIR_NAME} next to colonnade.yaml, or undo them`,
       );
   }
 }
@@ -86,22 +96,23 @@ export async function compareHooks(site: Installation, hosts: readonly string[])
  * Suggests how to fix runners whose hooks differ, either because one missed an `apply` or because someone edited the
  * hooks by hand.
  */
-export function adviseOnHooks(site: Installation, installed: readonly Installed[]): string {
-  const desiredHooks = computeEnabledHooks(readTexts(path.join(site.dir, HOOKS)));
+export function adviseOnHooks(site: Installation, installed: readonly InstalledInstance[]): string {
+  const desiredHooks = computeEnabledHooks(readTextFiles(path.join(site.dir, HOOKS_DIR_NAME)));
   const outdated = installed
     .filter(({ part }) => part === 'hook-runner')
     .filter(
-      ({ files }) => diffHooks(computeEnabledHooks([...hooksIn(files).values()]), desiredHooks).length > 0,
+      ({ files }) =>
+        diffHooks(computeEnabledHooks([...parseInstalledHooks(files).values()]), desiredHooks).length > 0,
     )
     .map(({ host }) => host);
   return outdated.length > 0
-    ? `${HOOKS} has changed since it was deployed to ${outdated.join(' and ')}: run "colonnade deploy apply"`
-    : `Keep hooks in ${HOOKS} next to colonnade.yaml, apply, and delete the others from the hosts`;
+    ? `${HOOKS_DIR_NAME} has changed since it was deployed to ${outdated.join(' and ')}: run "colonnade deploy apply"`
+    : `Keep hooks in ${HOOKS_DIR_NAME} next to colonnade.yaml, apply, and delete the others from the hosts`;
 }
 
 /** Warns if a cluster's hooks depend on a single host. */
-export function examineStandbys(site: Installation): Finding[] {
-  const [primary, standby] = hostsOf(site, 'hook-runner');
+export function checkStandbys(site: Installation): DoctorFinding[] {
+  const [primary, standby] = listHosts(site, 'hook-runner');
   if (!site.isCluster || standby !== undefined) return [];
   const detail = `none, so hooks, refreshes and served generations stop if ${primary} fails: add "instances: {hook-runner: 2}" to colonnade.yaml`;
   return [{ check: 'standby hook-runner', ok: true, warning: true, detail }];

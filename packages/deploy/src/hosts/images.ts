@@ -1,9 +1,9 @@
 // Gives a Compose host the images that it lacks.
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Installation, imageOf, partsOn } from '../installation.ts';
+import { getImage, type Installation, listPartsOnHost } from '../installation.ts';
 import { isService } from '../parts.ts';
-import { messageOf, quote } from '../text.ts';
-import { runOn } from './shell.ts';
+import { getErrorMessage, shellQuote } from '../text.ts';
+import { runOnHost } from './shell.ts';
 
 /** Running containers come first, so that a host keeps what it runs. Docker lists the images from new to old. */
 const LIST_IMAGES_SCRIPT = `docker ps --filter label=com.docker.compose.project=colonnade --format '{{.Image}}'
@@ -17,20 +17,22 @@ const stripPatchVersion = (image: string): string => image.replace(/(?<=:\d+\.\d
  * @throws ColonnadeError `misconfigured`
  */
 export async function pullImages(site: Installation, host: string): Promise<void> {
-  for (const [image, parts] of Map.groupBy(partsOn(site, host), (part) => String(imageOf(site, part)))) {
+  for (const [image, parts] of Map.groupBy(listPartsOnHost(site, host), (part) =>
+    String(getImage(site, part)),
+  )) {
     try {
-      await runOn(
+      await runOnHost(
         site,
         host,
-        `docker image inspect ${quote(image)} >/dev/null 2>&1 || docker pull --quiet ${quote(image)}`,
+        `docker image inspect ${shellQuote(image)} >/dev/null 2>&1 || docker pull --quiet ${shellQuote(image)}`,
       );
     } catch (error) {
-      const problem = `the image ${image} is missing on ${messageOf(error)}`;
+      const problem = `the image ${image} is missing on ${getErrorMessage(error)}`;
       const fix = 'Push the image to a registry that the hosts can reach, or load it on each host';
       const isDefault = parts.every(
         (part) => !isService(part) && site.description.images[part] === undefined,
       );
-      const localImages = isDefault ? await runOn(site, host, LIST_IMAGES_SCRIPT).catch(() => '') : '';
+      const localImages = isDefault ? await runOnHost(site, host, LIST_IMAGES_SCRIPT).catch(() => '') : '';
       const fallbackImage = localImages
         .split('\n')
         .find(

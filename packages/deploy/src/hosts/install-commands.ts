@@ -1,15 +1,15 @@
 // The commands that install the servers on each supported distribution. `deploy` prints them, but never runs them.
 
 /** `id` and `version` are ID and VERSION_ID in os-release, and `machine` is the output of `uname -m`. */
-export type System = { id: string; version: string; machine: string };
+export type HostSystem = { id: string; version: string; machine: string };
 
 type Distribution = {
-  matches(system: System): boolean;
+  matches(system: HostSystem): boolean;
   install(packages: readonly string[]): string;
   /** Maps each program to a package that is new enough. */
   packages: Readonly<Record<string, string>>;
   /** Commands that must run before a program's package can be installed. Undefined if there is no such package. */
-  prepare(program: string, system: System): string[] | undefined;
+  prepare(program: string, system: HostSystem): string[] | undefined;
 };
 
 const MONGODB_KEY = 'https://pgp.mongodb.com/server-8.0.asc';
@@ -80,8 +80,8 @@ const DISTRIBUTIONS: readonly Distribution[] = [
 ];
 
 /** Returns the commands that install these programs, and the programs for which no command is known. */
-export function installCommandsOf(
-  system: System,
+export function buildInstallCommands(
+  system: HostSystem,
   programs: readonly string[],
 ): { commands: string[]; unknown: string[] } {
   const distribution = DISTRIBUTIONS.find((candidate) => candidate.matches(system));

@@ -1,19 +1,19 @@
 import path from 'node:path';
-import { withoutRights } from '@colonnade/bus';
-import { filesOf } from '../config/files.ts';
+import { stripPermissions } from '@colonnade/bus';
+import { buildInstanceFiles } from '../config/files.ts';
 import { TPM_DIR } from '../config/root-key.ts';
-import { type Installation, type Instance, nameOf, stateDir } from '../installation.ts';
-import { CONFIG_ROOT, configDir, isNats, PARTS, type Part } from '../parts.ts';
-import { compose } from '../runtimes/compose.ts';
-import { type Runtime, TRIAL_DIR } from '../runtimes/runtime.ts';
-import { systemd, TPM_CHECK_FILE } from '../runtimes/systemd.ts';
-import { briefLog, digest, type Files, messageOf, sha256 } from '../text.ts';
-import type { Installed } from './installed.ts';
+import { getInstanceName, getStateDir, type Installation, type Instance } from '../installation.ts';
+import { CONFIG_ROOT, getConfigDir, isNats, PARTS, type Part } from '../parts.ts';
+import { createComposeRuntime } from '../runtimes/compose.ts';
+import { type HostRuntime, TRIAL_DIR } from '../runtimes/runtime.ts';
+import { createSystemdRuntime, TPM_CHECK_FILE } from '../runtimes/systemd.ts';
+import { computeDigest, condenseLog, type FileMap, getErrorMessage, sha256 } from '../text.ts';
+import type { InstalledInstance } from './installed.ts';
 import type { Release } from './release.ts';
-import { runOn } from './shell.ts';
+import { runOnHost } from './shell.ts';
 
 /** For each process, the digest of the files that it was last started with. */
-export const STARTED = `${CONFIG_ROOT}/started`;
+export const STARTED_DIR = `${CONFIG_ROOT}/started`;
 
 const CERTIFICATE_FILES = ['tls.crt', 'tls.key', 'tls.pem', 'route.crt', 'route.key'];
 /** The files that a running server can take over. A restart would trigger leader elections or weaken a quorum. */
@@ -27,29 +27,29 @@ const RELOADABLE_FILES: Partial<Record<Part, readonly string[]>> = {
 
 /** These are shell patterns, so that they also match the extra processes. */
 const STOP_ORDER = PARTS.toReversed()
-  .map((part) => `${STARTED}/${part}*`)
+  .map((part) => `${STARTED_DIR}/${part}*`)
   .join(' ');
 
-export const runtimeOf = (site: Installation, host: string): Runtime =>
-  site.description.image ? compose(site, host) : systemd(site, host);
+export const getRuntime = (site: Installation, host: string): HostRuntime =>
+  site.description.image ? createComposeRuntime(site, host) : createSystemdRuntime(site, host);
 
 /**
  * Returns a process's files and their digest. A process that was started with a different digest must restart.
  * @param current the installed process. `reloads` is set if only its certificate or its users' permissions differ
  */
-export function wantedOf(
+export function computeDesiredState(
   site: Installation,
   instance: Instance,
   release: Pick<Release, 'folder'>,
-  current?: Pick<Installed, 'files' | 'started'>,
+  current?: Pick<InstalledInstance, 'files' | 'started'>,
 ) {
   const { part, host } = instance;
-  const runtime = runtimeOf(site, host);
-  const [files, units] = [filesOf(site, instance), runtime.files(instance, release.folder)];
+  const runtime = getRuntime(site, host);
+  const [files, units] = [buildInstanceFiles(site, instance), runtime.files(instance, release.folder)];
   // Redis users are updated without a restart.
   const ignored = part === 'redis' && { 'users.acl': '' };
-  const digestWith = (overrides: Files) =>
-    digest([{ ...files, ...overrides, ...ignored }, runtime.definition?.(instance) ?? units]);
+  const digestWith = (overrides: FileMap) =>
+    computeDigest([{ ...files, ...overrides, ...ignored }, runtime.definition?.(instance) ?? units]);
   const currentReloadableFiles = Object.entries(current?.files ?? {}).filter(([name]) =>
     RELOADABLE_FILES[part]?.includes(name),
   );
@@ -58,66 +58,70 @@ export function wantedOf(
     current?.started === digestWith(Object.fromEntries(currentReloadableFiles)) &&
     (!isNats(part) ||
       (runtime.signal !== undefined &&
-        withoutRights(current.files['nats.conf'] ?? '') === withoutRights(files['nats.conf'] ?? '')));
+        stripPermissions(current.files['nats.conf'] ?? '') === stripPermissions(files['nats.conf'] ?? '')));
   return { files, units, wanted: digestWith({}), reloads: canReload };
 }
 
-export type Wanted = ReturnType<typeof wantedOf>;
+export type DesiredState = ReturnType<typeof computeDesiredState>;
 
 /**
  * Writes a process's files and starts it. A running process restarts only if its files changed.
  * @param beforeRestart a script that runs only in that case
  * @returns whether they changed
  */
-export function install(
+export function installInstance(
   site: Installation,
   instance: Instance,
-  desired: Wanted,
+  desired: DesiredState,
   beforeRestart = '',
 ): Promise<boolean> {
-  const restartScript = runtimeOf(site, instance.host).restart(nameOf(instance));
-  return writeWanted(site, instance, desired, [beforeRestart, restartScript, recordStart(instance, desired)]);
+  const restartScript = getRuntime(site, instance.host).restart(getInstanceName(instance));
+  return writeDesiredState(site, instance, desired, [
+    beforeRestart,
+    restartScript,
+    buildRecordStartScript(instance, desired),
+  ]);
 }
 
 /**
  * Writes a process's files. If they changed, this runs `onChange`, and the process counts as outdated until
- * `recordStart`. Otherwise it only starts the process.
+ * `buildRecordStartScript`. Otherwise it only starts the process.
  * @returns whether they changed
  */
-export async function writeWanted(
+export async function writeDesiredState(
   site: Installation,
   instance: Instance,
-  { files, units, wanted: desiredDigest }: Wanted,
+  { files, units, wanted: desiredDigest }: DesiredState,
   onChange: readonly string[],
 ): Promise<boolean> {
   const { part, host } = instance;
-  const runtime = runtimeOf(site, host);
-  const name = nameOf(instance);
-  const script = `${writeUnits(units)}
+  const runtime = getRuntime(site, host);
+  const name = getInstanceName(instance);
+  const script = `${buildWriteUnitsScript(units)}
 ${runtime.load(part)}
-mkdir -p ${STARTED}
+mkdir -p ${STARTED_DIR}
 ${buildWriteConfigScript(runtime, part, files)}
-for old in ${configDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
+for old in ${getConfigDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
 ${buildStateDirScript(site, runtime, part)}
-[ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
-if [ "$(cat ${STARTED}/${name} 2>/dev/null)" = ${desiredDigest} ]; then ${runtime.start(name)}; exit; fi
-: >${STARTED}/${name}
+[ -e ${STARTED_DIR}/${part} ] || chown -hR ${runtime.owner(part)} ${getStateDir(site, part)}
+if [ "$(cat ${STARTED_DIR}/${name} 2>/dev/null)" = ${desiredDigest} ]; then ${runtime.start(name)}; exit; fi
+: >${STARTED_DIR}/${name}
 ${onChange.join('\n')}
 echo changed`;
   return (await runPrivately(site, host, script)).endsWith('changed');
 }
 
 /** Returns a script that records which files a process is running with. */
-export const recordStart = (instance: Instance, { wanted: desiredDigest }: Wanted): string =>
-  `echo ${desiredDigest} >${STARTED}/${nameOf(instance)}`;
+export const buildRecordStartScript = (instance: Instance, { wanted: desiredDigest }: DesiredState): string =>
+  `echo ${desiredDigest} >${STARTED_DIR}/${getInstanceName(instance)}`;
 
-export async function restart(site: Installation, instance: Instance): Promise<void> {
-  await runOn(site, instance.host, runtimeOf(site, instance.host).restart(nameOf(instance)));
+export async function restartInstance(site: Installation, instance: Instance): Promise<void> {
+  await runOnHost(site, instance.host, getRuntime(site, instance.host).restart(getInstanceName(instance)));
 }
 
 export async function isRunning(site: Installation, instance: Instance): Promise<boolean> {
-  const test = runtimeOf(site, instance.host).isRunning(nameOf(instance));
-  return (await runOn(site, instance.host, `if ${test}; then echo yes; fi`)) === 'yes';
+  const test = getRuntime(site, instance.host).isRunning(getInstanceName(instance));
+  return (await runOnHost(site, instance.host, `if ${test}; then echo yes; fi`)) === 'yes';
 }
 
 /**
@@ -130,17 +134,17 @@ export function runTrial(
   site: Installation,
   { part, host }: Instance,
   release: Release,
-  files: Files,
+  files: FileMap,
 ): Promise<string> {
-  const runtime = runtimeOf(site, host);
+  const runtime = getRuntime(site, host);
   const trial = runtime.trial(part, release.folder);
   // Remove the state folder afterward, or a restore would think that the host has data.
   const script = `clean() {
   rm -rf ${TRIAL_DIR} ${Object.keys(trial.files).join(' ')}
-  [ -e ${STARTED}/${part} ] || rmdir --ignore-fail-on-non-empty ${stateDir(site, part)}
+  [ -e ${STARTED_DIR}/${part} ] || rmdir --ignore-fail-on-non-empty ${getStateDir(site, part)}
 }
-rm -rf ${TRIAL_DIR}; mkdir -p ${configDir(part)}
-${writeUnits(trial.files)}
+rm -rf ${TRIAL_DIR}; mkdir -p ${getConfigDir(part)}
+${buildWriteUnitsScript(trial.files)}
 ${trial.load}
 ${buildStateDirScript(site, runtime, part)}
 trap clean EXIT
@@ -150,50 +154,52 @@ ${trial.run}`;
 }
 
 /** Stops a process permanently and deletes its secrets. Its data stays, except for crypto-kms's copy of the keys. */
-export async function uninstall(site: Installation, instance: Instance): Promise<void> {
+export async function uninstallInstance(site: Installation, instance: Instance): Promise<void> {
   const { part, host } = instance;
-  const name = nameOf(instance);
+  const name = getInstanceName(instance);
   const pathsToDelete = [
-    ...(part === 'crypto-kms' ? [stateDir(site, part), TPM_DIR, TPM_CHECK_FILE] : []),
-    `${STARTED}/${name}`,
+    ...(part === 'crypto-kms' ? [getStateDir(site, part), TPM_DIR, TPM_CHECK_FILE] : []),
+    `${STARTED_DIR}/${name}`,
   ];
   // The part's files stay for as long as another of its processes uses them.
-  const script = `${runtimeOf(site, host).remove(name)}
-ls ${STARTED} | grep -vx ${name} | grep -q '^${part}' || rm -rf ${configDir(part)}
+  const script = `${getRuntime(site, host).remove(name)}
+ls ${STARTED_DIR} | grep -vx ${name} | grep -q '^${part}' || rm -rf ${getConfigDir(part)}
 rm -rf ${pathsToDelete.join(' ')}`;
-  await runOn(site, host, script);
+  await runOnHost(site, host, script);
 }
 
 /** A script that permanently stops everything that is installed on a host, the servers last. */
-export const stopEverything = (site: Installation, host: string): string =>
+export const buildStopAllScript = (site: Installation, host: string): string =>
   `for file in ${STOP_ORDER}; do
-  name=\${file##*/}; [ ! -e $file ] || ${runtimeOf(site, host).remove('$name')}
+  name=\${file##*/}; [ ! -e $file ] || ${getRuntime(site, host).remove('$name')}
 done`;
 
 /** Returns the end of a process's log as one line, or the reason that it cannot be read. */
 export async function readLog(site: Installation, instance: Instance): Promise<string> {
   const { host } = instance;
-  return briefLog(await runOn(site, host, runtimeOf(site, host).log(nameOf(instance))).catch(messageOf));
+  return condenseLog(
+    await runOnHost(site, host, getRuntime(site, host).log(getInstanceName(instance))).catch(getErrorMessage),
+  );
 }
 
 /** Replaces some of a process's files without restarting it. */
 export async function replaceFiles(
   site: Installation,
   { part, host }: Instance,
-  files: Files,
+  files: FileMap,
 ): Promise<void> {
-  await runPrivately(site, host, buildWriteConfigScript(runtimeOf(site, host), part, files));
+  await runPrivately(site, host, buildWriteConfigScript(getRuntime(site, host), part, files));
 }
 
 /** The braces make the shell read the whole script before it runs any of it. */
 const runPrivately = (site: Installation, host: string, script: string) =>
-  runOn(site, host, 'sh -e', `{\n${script}\n} </dev/null\n`);
+  runOnHost(site, host, 'sh -e', `{\n${script}\n} </dev/null\n`);
 
 /**
  * Only resets the owner and mode of an unchanged file, because systemd asks for a reload as soon as a unit file is
  * rewritten.
  */
-export const writeUnits = (units: Files): string =>
+export const buildWriteUnitsScript = (units: FileMap): string =>
   Object.entries(units)
     .map(([file, text]) => {
       const isSame = `[ "$(cat ${file} 2>/dev/null | sha256sum)" = '${sha256(text)}  -' ]`;
@@ -202,8 +208,8 @@ export const writeUnits = (units: Files): string =>
     })
     .join('\n');
 
-function buildStateDirScript(site: Installation, runtime: Runtime, part: Part): string {
-  const dir = stateDir(site, part);
+function buildStateDirScript(site: Installation, runtime: HostRuntime, part: Part): string {
+  const dir = getStateDir(site, part);
   return `mkdir -p ${dir}; chmod 700 ${dir}; chown ${runtime.owner(part)} ${dir}`;
 }
 
@@ -211,7 +217,12 @@ function buildStateDirScript(site: Installation, runtime: Runtime, part: Part): 
  * Returns a script that writes a part's files. Root keeps ownership of the folder, so that no part can plant a symlink
  * where root writes.
  */
-function buildWriteConfigScript(runtime: Runtime, part: Part, files: Files, dir = configDir(part)): string {
+function buildWriteConfigScript(
+  runtime: HostRuntime,
+  part: Part,
+  files: FileMap,
+  dir = getConfigDir(part),
+): string {
   const writes = Object.entries(files).map(([name, text]) =>
     buildWriteFileScript(`${dir}/${name}`, text, runtime.owner(part)),
   );

@@ -1,9 +1,9 @@
 // Lets a command work without a host that is down, and without waiting for it at every step.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { hostsOf, type Installation, reachable } from '../installation.ts';
-import { messageOf } from '../text.ts';
-import { runOn } from './shell.ts';
+import { filterReachable, type Installation, listHosts } from '../installation.ts';
+import { getErrorMessage } from '../text.ts';
+import { runOnHost } from './shell.ts';
 
 const PROXY_TIMEOUT_MS = 2000;
 /**
@@ -25,10 +25,10 @@ export async function findMissingHosts(site: Installation): Promise<Map<string, 
  * Records the unreachable hosts in `site.missing`. If the servers have lost their majority, nothing is recorded, and
  * the command fails at its first step.
  */
-export async function noteMissingHosts(site: Installation): Promise<void> {
+export async function recordMissingHosts(site: Installation): Promise<void> {
   if (!site.isCluster) return;
   const missing = await findMissingHosts(site);
-  if (hostsOf(site, 'nats').filter((host) => missing.has(host)).length > 1) return;
+  if (listHosts(site, 'nats').filter((host) => missing.has(host)).length > 1) return;
   for (const [host, reason] of missing) {
     site.missing.set(host, reason);
     site.say(`warning: ${host} is unreachable (${reason})`);
@@ -42,8 +42,8 @@ export const adviseOnMissingHosts = ({ missing }: Installation): string[] =>
   );
 
 /** The API's address. Unless colonnade.yaml sets `url`, this is the first host that is up. */
-export function reachableUrlOf(site: Installation): string {
-  const [host] = reachable(site, site.hosts);
+export function getReachableApiUrl(site: Installation): string {
+  const [host] = filterReachable(site, site.hosts);
   return site.description.url || host === undefined ? site.url : `https://${host}:${site.ports.proxy}`;
 }
 
@@ -52,7 +52,7 @@ async function findUnreachableReason(site: Installation, host: string): Promise<
   // ssh uses the first value given for an option, so the operator's own setting still wins.
   const ssh = [...site.description.ssh, '-o', 'ConnectTimeout=10'];
   const siteWithTimeout = { ...site, description: { ...site.description, ssh } };
-  const output = await runOn(siteWithTimeout, host, 'true').catch(messageOf);
+  const output = await runOnHost(siteWithTimeout, host, 'true').catch(getErrorMessage);
   site.signal.throwIfAborted();
   return UNREACHABLE_PATTERN.test(output)
     ? output.slice(host.length + 2).replace(/ \("ssh .*/u, '')

@@ -1,31 +1,31 @@
 // Checks that the hosts can reach each other. A broken path between two of them is invisible from anywhere else.
-import { type Installation, reachable } from '../installation.ts';
-import type { Finding } from '../look.ts';
-import { messageOf } from '../text.ts';
-import { runOn } from './shell.ts';
+import { filterReachable, type Installation } from '../installation.ts';
+import type { DoctorFinding } from '../look.ts';
+import { getErrorMessage } from '../text.ts';
+import { runOnHost } from './shell.ts';
 
 const CHECK_NAME = 'paths between hosts';
 const CONNECT_TIMEOUT_S = 5;
 
 /** Has every host connect to every proxy, which all hosts run. */
-export async function examinePaths(site: Installation): Promise<Finding[]> {
-  const hosts = reachable(site, site.hosts);
+export async function checkConnectivity(site: Installation): Promise<DoctorFinding[]> {
+  const hosts = filterReachable(site, site.hosts);
   if (hosts.length < 2) return [];
   const connect = `timeout ${CONNECT_TIMEOUT_S} bash -c ': </dev/tcp/$0/${site.ports.proxyPeers}' $host 2>/dev/null`;
   const script = `command -v bash >/dev/null || { echo 'this check needs bash' >&2; exit 1; }
 for host in ${hosts.join(' ')}; do { ! ${connect} || echo $host; } & done; wait`;
   try {
     const peersByHost = await Promise.all(
-      hosts.map(async (host) => [host, (await runOn(site, host, script)).split('\n')] as const),
+      hosts.map(async (host) => [host, (await runOnHost(site, host, script)).split('\n')] as const),
     );
-    return [judgePaths(new Map(peersByHost))];
+    return [evaluateConnectivity(new Map(peersByHost))];
   } catch (error) {
-    return [{ check: CHECK_NAME, ok: true, warning: true, detail: `not checked: ${messageOf(error)}` }];
+    return [{ check: CHECK_NAME, ok: true, warning: true, detail: `not checked: ${getErrorMessage(error)}` }];
   }
 }
 
 /** @param peersByHost for each host, the hosts that it could connect to */
-export function judgePaths(peersByHost: ReadonlyMap<string, readonly string[]>): Finding {
+export function evaluateConnectivity(peersByHost: ReadonlyMap<string, readonly string[]>): DoctorFinding {
   const hosts = [...peersByHost.keys()];
   // If nobody reaches a proxy, not even its own host, then it is down, and the paths to it are unknown.
   const uncheckedHosts = hosts.filter((to) => ![...peersByHost.values()].flat().includes(to));

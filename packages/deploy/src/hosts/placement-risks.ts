@@ -1,18 +1,21 @@
 // Warns about placements that are valid but put failover, data or performance at risk.
-import { hostsOf, type Installation, instancesOf, reachable } from '../installation.ts';
-import type { Installed } from './installed.ts';
-import { runOn } from './shell.ts';
+import { filterReachable, type Installation, listHosts, listInstances } from '../installation.ts';
+import type { InstalledInstance } from './installed.ts';
+import { runOnHost } from './shell.ts';
 
 /** Salt needs all of these services to get a pillar that contains a secret. */
 const ESSENTIAL_SERVICES = ['pillar-api', 'crypto-kms', 'pillar-merger'] as const;
 
 const countMergers = (site: Installation, host: string) =>
-  instancesOf(site, ['pillar-merger']).filter((instance) => instance.host === host).length;
+  listInstances(site, ['pillar-merger']).filter((instance) => instance.host === host).length;
 
-export async function warnOfPlacement(site: Installation, installed: readonly Installed[]): Promise<void> {
-  const multiMergerHosts = reachable(site, site.hosts).filter((host) => countMergers(site, host) > 1);
+export async function warnAboutPlacement(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+): Promise<void> {
+  const multiMergerHosts = filterReachable(site, site.hosts).filter((host) => countMergers(site, host) > 1);
   const cores = await Promise.all(
-    multiMergerHosts.map(async (host) => [host, Number(await runOn(site, host, 'nproc'))] as const),
+    multiMergerHosts.map(async (host) => [host, Number(await runOnHost(site, host, 'nproc'))] as const),
   );
   for (const risk of listPlacementRisks(site, installed, new Map(cores))) site.say(`warning: ${risk}`);
 }
@@ -20,11 +23,11 @@ export async function warnOfPlacement(site: Installation, installed: readonly In
 /** @param cores the number of cores on each host that runs several mergers */
 export function listPlacementRisks(
   site: Installation,
-  installed: readonly Installed[],
+  installed: readonly InstalledInstance[],
   cores: ReadonlyMap<string, number>,
 ): string[] {
   const singleHostRisks = ESSENTIAL_SERVICES.flatMap((service) => {
-    const [host, other] = hostsOf(site, service);
+    const [host, other] = listHosts(site, service);
     return site.isCluster && other === undefined
       ? `${service} runs only on ${host}, so it stops if that host fails`
       : [];
@@ -37,9 +40,9 @@ export function listPlacementRisks(
   return [...singleHostRisks, ...listRunnerRisks(site, installed), ...overloadRisks];
 }
 
-function listRunnerRisks(site: Installation, installed: readonly Installed[]): string[] {
+function listRunnerRisks(site: Installation, installed: readonly InstalledInstance[]): string[] {
   const before = installed.flatMap(({ part, host }) => (part === 'hook-runner' ? host : []));
-  const after = hostsOf(site, 'hook-runner');
+  const after = listHosts(site, 'hook-runner');
   const risks: string[] = [];
   if (before.length > 0 && !before.some((host) => after.includes(host)))
     risks.push(

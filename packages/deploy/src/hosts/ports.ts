@@ -1,7 +1,13 @@
 // Checks the ports of the processes that are about to be installed on a host.
-import { type Installation, type Instance, instancesOf, nameOf, portOf } from '../installation.ts';
+import {
+  getInstanceName,
+  getInstancePort,
+  type Installation,
+  type Instance,
+  listInstances,
+} from '../installation.ts';
 import { isNats, PORT_NAMES, type Ports } from '../parts.ts';
-import type { Survey } from './survey.ts';
+import type { HostSurvey } from './survey.ts';
 
 type Port = { number: number; key: keyof Ports; isLoopback: boolean };
 
@@ -11,15 +17,15 @@ function listInstancePorts(site: Installation, instance: Instance): Port[] {
   if (isNats(part)) extraKeys.push(`${part}Monitor`);
   if (isNats(part) && site.isCluster) extraKeys.push(`${part}Routes`);
   return [
-    { number: portOf(site, instance), key: part, isLoopback: part === 'pillar-api' },
+    { number: getInstancePort(site, instance), key: part, isLoopback: part === 'pillar-api' },
     ...extraKeys.map((key) => ({ number: site.ports[key], key, isLoopback: key.endsWith('Monitor') })),
   ];
 }
 
 /** Installed processes are left out, because they occupy their own ports. */
-const listNewPorts = (site: Installation, host: string, { started }: Survey): Port[] =>
-  instancesOf(site)
-    .filter((instance) => instance.host === host && !started.includes(nameOf(instance)))
+const listNewPorts = (site: Installation, host: string, { started }: HostSurvey): Port[] =>
+  listInstances(site)
+    .filter((instance) => instance.host === host && !started.includes(getInstanceName(instance)))
     .flatMap((instance) => listInstancePorts(site, instance));
 
 /** `ss` prints `*` for a socket on both IPv4 and IPv6, and puts IPv6-only addresses in brackets. */
@@ -30,7 +36,7 @@ function collides({ number, isLoopback }: Port, listener: string): boolean {
 }
 
 /** Describes each port that another program already listens on. */
-export function findOccupiedPorts(site: Installation, host: string, survey: Survey): string[] {
+export function findOccupiedPorts(site: Installation, host: string, survey: HostSurvey): string[] {
   return listNewPorts(site, host, survey)
     .filter((port) => survey.listeners.some((listener) => collides(port, listener)))
     .map(({ number, key }) => {
@@ -40,7 +46,7 @@ export function findOccupiedPorts(site: Installation, host: string, survey: Surv
 }
 
 /** Returns a reminder of the ports to open, if the host has an active firewall and gets new processes. */
-export function adviseOnFirewall(site: Installation, host: string, survey: Survey): string[] {
+export function adviseOnFirewall(site: Installation, host: string, survey: HostSurvey): string[] {
   const ports = listNewPorts(site, host, survey).flatMap(({ number, isLoopback }) =>
     isLoopback ? [] : number,
   );

@@ -1,26 +1,26 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { seedBridgeKey } from '../bridge-keys.ts';
-import { filesOf } from '../config/files.ts';
-import { hostsOf, type Installation, instancesOf, reachable } from '../installation.ts';
+import { buildInstanceFiles } from '../config/files.ts';
+import { filterReachable, type Installation, listHosts, listInstances } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, STATE_ROOT } from '../parts.ts';
-import { hasRootKey, isRotationRequested, keyIdsOf, rootKeyIdOf } from '../root-key/keys.ts';
+import { getRootKeyId, hasRootKey, isRotationRequested, listRootKeyIds } from '../root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../root-key/protect.ts';
-import { checkOutsideUsers } from '../servers/outside-mongodb.ts';
+import { requireExternalMongodbUsers } from '../servers/outside-mongodb.ts';
 import { checkRuntimeSources, uploadRuntimes } from '../shipped/upload.ts';
-import { messageOf } from '../text.ts';
+import { getErrorMessage } from '../text.ts';
 import { pullImages } from './images.ts';
 import { type Release, readRelease, uploadRelease } from './release.ts';
 import { inspectHost } from './requirements.ts';
-import { runOn } from './shell.ts';
+import { runOnHost } from './shell.ts';
 
 /** This file identifies a host's installation by the root key's digest, the runtime and the server hosts. */
-export const MARK = `${CONFIG_ROOT}/installation`;
-const WRITE_MARKER_SCRIPT = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
+export const MARKER_FILE = `${CONFIG_ROOT}/installation`;
+const WRITE_MARKER_SCRIPT = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARKER_FILE}.new; mv ${MARKER_FILE}.new ${MARKER_FILE}`;
 
 /** These ports are part of the addresses that cluster members store for each other. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
-function describeLayout(site: Installation, servers = hostsOf(site, 'nats')): string {
+function describeLayout(site: Installation, servers = listHosts(site, 'nats')): string {
   const customPorts = CLUSTER_PORTS.filter(
     (name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name],
   );
@@ -42,8 +42,8 @@ export async function checkHosts(site: Installation, canChangeLayout = false): P
     return { faults: [...faults, ...(await findConflicts(site, host, canChangeLayout))], advice };
   };
   const reports = await Promise.all(
-    reachable(site, site.hosts).map((host) =>
-      check(host).catch((error) => ({ faults: [messageOf(error)], advice: [] })),
+    filterReachable(site, site.hosts).map((host) =>
+      check(host).catch((error) => ({ faults: [getErrorMessage(error)], advice: [] })),
     ),
   );
   const collect = (key: 'faults' | 'advice') => [...new Set(reports.flatMap((report) => report[key]))];
@@ -52,7 +52,7 @@ export async function checkHosts(site: Installation, canChangeLayout = false): P
     throw new ColonnadeError('misconfigured', lines.join('\n'));
   }
   await checkRuntimeSources(site, release);
-  await checkOutsideUsers(site);
+  await requireExternalMongodbUsers(site);
   return release;
 }
 
@@ -60,7 +60,7 @@ export async function checkHosts(site: Installation, canChangeLayout = false): P
 export function prepareSecrets(site: Installation): void {
   seedBridgeKey(site.secrets);
   protectRootKeys(site);
-  for (const instance of instancesOf(site)) filesOf(site, instance);
+  for (const instance of listInstances(site)) buildInstanceFiles(site, instance);
   // No configuration file uses this password, but provisioning does.
   if (site.isCluster) site.secrets.get('mongodb-admin');
 }
@@ -72,7 +72,7 @@ export function prepareSecrets(site: Installation): void {
 export async function preparePrograms(site: Installation, release: Release): Promise<void> {
   await uploadRuntimes(site, release);
   if (site.description.image)
-    await Promise.all(reachable(site, site.hosts).map((host) => pullImages(site, host)));
+    await Promise.all(filterReachable(site, site.hosts).map((host) => pullImages(site, host)));
 }
 
 /** Marks the hosts as belonging to this installation, and uploads the release. */
@@ -86,23 +86,23 @@ export async function prepareHosts(site: Installation, release: Release): Promis
  * root key.
  */
 export const markNewHosts = (site: Installation): Promise<void> =>
-  writeMarkers(site, `[ -e ${MARK} ] || { ${WRITE_MARKER_SCRIPT}; }`);
+  writeMarkers(site, `[ -e ${MARKER_FILE} ] || { ${WRITE_MARKER_SCRIPT}; }`);
 
 async function writeMarkers(site: Installation, script: string): Promise<void> {
-  const text = `${rootKeyIdOf(site)}\n${describeLayout(site)}\n`;
-  await Promise.all(reachable(site, site.hosts).map((host) => runOn(site, host, script, text)));
+  const text = `${getRootKeyId(site)}\n${describeLayout(site)}\n`;
+  await Promise.all(filterReachable(site, site.hosts).map((host) => runOnHost(site, host, script, text)));
 }
 
 /** Whether a mark was written with the root key of these secrets. */
-export function isOwnMark(site: Installation, marker: string): boolean {
-  return keyIdsOf(site).some((id) => id === marker.split('\n')[0]);
+export function isOwnMarker(site: Installation, marker: string): boolean {
+  return listRootKeyIds(site).some((id) => id === marker.split('\n')[0]);
 }
 
 async function findConflicts(site: Installation, host: string, canChangeLayout: boolean): Promise<string[]> {
-  const marker = await runOn(
+  const marker = await runOnHost(
     site,
     host,
-    `cat ${MARK} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
+    `cat ${MARKER_FILE} 2>/dev/null || ls -A ${CONFIG_ROOT} 2>/dev/null | head -n 1`,
   );
   if (marker === '') return [];
   const [, layout] = marker.split('\n');
@@ -113,7 +113,7 @@ async function findConflicts(site: Installation, host: string, canChangeLayout: 
     return [
       `Colonnade is already installed, but ${secrets.path('root-key')} is missing. Restore it, or run "colonnade deploy recover"`,
     ];
-  if (!isOwnMark(site, marker))
+  if (!isOwnMarker(site, marker))
     return [
       `${host} was installed with another root key: put the secrets of that installation into ${secrets.path('')}`,
     ];
@@ -128,7 +128,7 @@ async function findConflicts(site: Installation, host: string, canChangeLayout: 
 
 /** Whether the only change from this layout is that a spare has replaced one server host. */
 function isReplacement(site: Installation, layout: string): boolean {
-  const servers = hostsOf(site, 'nats');
+  const servers = listHosts(site, 'nats');
   const before = layout.split(/ on |, /u).slice(1, 4);
   const changed = before.filter((host, index) => host !== servers[index]);
   return (

@@ -3,14 +3,14 @@ import { createHash } from 'node:crypto';
 import { createReadStream, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { bundleOf, IS_BUNDLED, PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
-import { checkedHashOf } from '../checksums.ts';
-import { type Installation, reachable } from '../installation.ts';
+import { getBundlePath, IS_BUNDLED, PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
+import { hashAndVerify } from '../checksums.ts';
+import { filterReachable, type Installation } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
-import { packRelease, workingFiles } from '../release-files.ts';
-import { scratch } from '../scratch.ts';
-import { pathLineOf } from '../shipped/path-line.ts';
-import { runOn } from './shell.ts';
+import { listRuntimeFiles, packRelease } from '../release-files.ts';
+import { createTempDir } from '../scratch.ts';
+import { renderPathExport } from '../shipped/path-line.ts';
+import { runOnHost } from './shell.ts';
 
 export const CODE_ROOT = '/opt/colonnade';
 
@@ -29,7 +29,7 @@ export async function readRelease({ description, dir, version, say }: Installati
   const archive = path.resolve(dir, description.release);
   if (!statSync(archive, { throwIfNoEntry: false })?.isFile()) throw createInvalidReleaseError(archive);
   // Verify the checksum first, so that tar never reads a tampered archive.
-  const hash = await checkedHashOf(archive, say);
+  const hash = await hashAndVerify(archive, say);
   const archiveVersion = readArchiveVersion(archive);
   if (archiveVersion !== version) {
     throw new ColonnadeError(
@@ -37,7 +37,7 @@ export async function readRelease({ description, dir, version, say }: Installati
       `${archive} has version ${archiveVersion}, but this CLI has version ${version}: use version ${archiveVersion} of the CLI`,
     );
   }
-  if (readArchiveFile(archive, bundleOf('colonnade')) === undefined)
+  if (readArchiveFile(archive, getBundlePath('colonnade')) === undefined)
     throw new ColonnadeError(
       'misconfigured',
       `${archive} is from an earlier release: use that release's CLI, or remove "release" to install this one`,
@@ -47,14 +47,14 @@ export async function readRelease({ description, dir, version, say }: Installati
 
 /** Any change to this hash restarts every service. */
 function hashPackage(): string {
-  requirePackage('a colonnade.yaml without "release" or "image"');
+  requireFullPackage('a colonnade.yaml without "release" or "image"');
   if (!IS_BUNDLED)
     throw new ColonnadeError(
       'misconfigured',
       'the sources cannot install themselves: use "npx . deploy" in a checkout with all its packages',
     );
   const hash = createHash('sha256');
-  for (const file of workingFiles())
+  for (const file of listRuntimeFiles())
     hash.update(`${file}\n`).update(readFileSync(path.join(PACKAGE_ROOT, file)));
   return hash.digest('hex');
 }
@@ -80,19 +80,21 @@ function createInvalidReleaseError(archive: string): ColonnadeError {
   );
 }
 
-export async function hostsWithout(site: Installation, { folder }: Release): Promise<string[]> {
+export async function listHostsWithoutRelease(site: Installation, { folder }: Release): Promise<string[]> {
   if (site.description.image !== undefined) return [];
   const outputs = await Promise.all(
-    reachable(site, site.hosts).map((host) => runOn(site, host, `[ -d ${folder} ] || echo ${host}`)),
+    filterReachable(site, site.hosts).map((host) =>
+      runOnHost(site, host, `[ -d ${folder} ] || echo ${host}`),
+    ),
   );
   return outputs.filter((host) => host !== '');
 }
 
 /** Returns a script that writes the host's `colonnade` command. */
-export function launcherScript(site: Installation, host: string, { folder }: Release): string {
+export function buildLauncherScript(site: Installation, host: string, { folder }: Release): string {
   const command = `#!/bin/sh
 export COLONNADE_AUDIT_LOG="\${COLONNADE_AUDIT_LOG:-${STATE_ROOT}/audit-sink/audit.log}"
-${pathLineOf(site, host, 'node')}exec node ${folder}/${bundleOf('colonnade')} "$@"`;
+${renderPathExport(site, host, 'node')}exec node ${folder}/${getBundlePath('colonnade')} "$@"`;
   return `mkdir -p ${CODE_ROOT}/bin
 echo '${command}' >${CODE_ROOT}/bin/colonnade
 chmod 755 ${CODE_ROOT}/bin/colonnade`;
@@ -100,9 +102,9 @@ chmod 755 ${CODE_ROOT}/bin/colonnade`;
 
 /** Unpacks the release on each host alongside earlier ones, and points the host's `colonnade` command at it. */
 export async function uploadRelease(site: Installation, release: Release): Promise<void> {
-  const hosts = await hostsWithout(site, release);
+  const hosts = await listHostsWithoutRelease(site, release);
   if (hosts.length === 0) return;
-  await using staging = await scratch();
+  await using staging = await createTempDir();
   const { folder, archive = path.join(staging.dir, `colonnade-${site.version}.tar.gz`) } = release;
   if (release.archive === undefined) packRelease(archive, staging.dir);
   const script = `rm -rf ${folder}.partial; mkdir -p ${folder}.partial
@@ -110,7 +112,12 @@ tar -xzf - -C ${folder}.partial --strip-components=1 --no-same-owner
 sync -f ${folder}.partial; mv ${folder}.partial ${folder}`;
   const upload = (host: string) => {
     site.say(`${host}: unpacking ${path.basename(archive)}`);
-    return runOn(site, host, `${script}\n${launcherScript(site, host, release)}`, createReadStream(archive));
+    return runOnHost(
+      site,
+      host,
+      `${script}\n${buildLauncherScript(site, host, release)}`,
+      createReadStream(archive),
+    );
   };
   await Promise.all(hosts.map(upload));
 }

@@ -1,11 +1,11 @@
 // Compares a host with the requirements of the parts that it will run.
-import { type HostFacts, type Installation, imageOf, partsOn } from '../installation.ts';
-import { isService, LEAST_CLUSTER_NATS, PROGRAMS } from '../parts.ts';
-import { architectureOf, folderOf, SHIPPED } from '../shipped/pins.ts';
-import { isAtLeast } from '../text.ts';
-import { installCommandsOf } from './install-commands.ts';
+import { getImage, type HostFacts, type Installation, listPartsOnHost } from '../installation.ts';
+import { isService, MIN_CLUSTER_NATS_VERSION, SERVER_PROGRAMS } from '../parts.ts';
+import { getProgramFolder, SHIPPED_PROGRAMS, toArchitecture } from '../shipped/pins.ts';
+import { isVersionAtLeast } from '../text.ts';
+import { buildInstallCommands } from './install-commands.ts';
 import { adviseOnFirewall, findOccupiedPorts } from './ports.ts';
-import { numberIn, type Survey, surveyHost } from './survey.ts';
+import { extractDottedNumber, type HostSurvey, surveyHost } from './survey.ts';
 
 /** Without `least`, any version will do. */
 type Requirement = { program: string; least?: string };
@@ -14,26 +14,29 @@ type Requirement = { program: string; least?: string };
 export type HostReport = { faults: string[]; advice: string[]; notes: string[]; facts: HostFacts };
 
 /** Some distributions' Valkey packages have no `redis-server`. */
-const VALKEY: Requirement = { program: 'valkey-server', least: PROGRAMS.redis.least };
+const VALKEY: Requirement = { program: 'valkey-server', least: SERVER_PROGRAMS.redis.least };
 
 /** Surveys a host, prints the notes, and records the results in `site.facts`. */
 export async function inspectHost(site: Installation, host: string): Promise<HostReport> {
   const programs = listRequirements(site, host).map(({ program }) => program);
-  if (programs.includes(PROGRAMS.redis.program)) programs.push(VALKEY.program);
-  const report = judgeHost(site, host, await surveyHost(site, host, programs));
+  if (programs.includes(SERVER_PROGRAMS.redis.program)) programs.push(VALKEY.program);
+  const report = evaluateHost(site, host, await surveyHost(site, host, programs));
   site.facts.set(host, report.facts);
   for (const note of report.notes) site.say(note);
   return report;
 }
 
-export function judgeHost(site: Installation, host: string, survey: Survey): HostReport {
+export function evaluateHost(site: Installation, host: string, survey: HostSurvey): HostReport {
   const isMet = ({ program, least }: Requirement) => {
     const versionOutput = survey.programs[program];
-    return Boolean(versionOutput) && (least === undefined || isAtLeast(numberIn(versionOutput) ?? '', least));
+    return (
+      Boolean(versionOutput) &&
+      (least === undefined || isVersionAtLeast(extractDottedNumber(versionOutput) ?? '', least))
+    );
   };
-  const redis = [PROGRAMS.redis, VALKEY].find(isMet) ?? PROGRAMS.redis;
+  const redis = [SERVER_PROGRAMS.redis, VALKEY].find(isMet) ?? SERVER_PROGRAMS.redis;
   const required = listRequirements(site, host).map((requirement) =>
-    requirement === PROGRAMS.redis ? redis : requirement,
+    requirement === SERVER_PROGRAMS.redis ? redis : requirement,
   );
   const unmet = required.filter((requirement) => !isMet(requirement));
   const shipped = chooseShippedPrograms(survey, required, unmet);
@@ -63,18 +66,18 @@ export function judgeHost(site: Installation, host: string, survey: Survey): Hos
 
 function describeVersion(output = ''): string {
   if (output === '') return 'which is not installed';
-  const version = numberIn(output);
+  const version = extractDottedNumber(output);
   return version === undefined ? `and its version is unknown ("${output}")` : `and has ${version}`;
 }
 
 function listRequirements(site: Installation, host: string): Requirement[] {
   if (site.description.image) return [{ program: 'docker compose', least: '2' }];
-  const parts = partsOn(site, host);
+  const parts = listPartsOnHost(site, host);
   const servers = parts.flatMap((part) => {
     if (isService(part) || part === 'sentinel' || part === 'exchange') return [];
     return part === 'nats' && site.isCluster
-      ? { ...PROGRAMS.nats, least: LEAST_CLUSTER_NATS }
-      : PROGRAMS[part];
+      ? { ...SERVER_PROGRAMS.nats, least: MIN_CLUSTER_NATS_VERSION }
+      : SERVER_PROGRAMS[part];
   });
   const hasTpm = site.description.root_key?.tpm && parts.includes('crypto-kms');
   return [
@@ -90,28 +93,30 @@ function listRequirements(site: Installation, host: string): Requirement[] {
  * installed later never restarts or downgrades a part.
  */
 function chooseShippedPrograms(
-  { system, runtimes }: Survey,
+  { system, runtimes }: HostSurvey,
   required: readonly Requirement[],
   unmet: readonly Requirement[],
 ): NonNullable<HostFacts['shipped']> {
-  const arch = architectureOf(system.machine);
+  const arch = toArchitecture(system.machine);
   if (arch === undefined) return [];
-  return SHIPPED.flatMap((name) => {
+  return SHIPPED_PROGRAMS.flatMap((name) => {
     const hasShippedCopy = runtimes.some((folder) => folder.startsWith(`${name}-`));
     if (!(hasShippedCopy ? required : unmet).some(({ program }) => program === name)) return [];
-    return { name, arch, isUnpacked: runtimes.includes(folderOf({ name, arch })) };
+    return { name, arch, isUnpacked: runtimes.includes(getProgramFolder({ name, arch })) };
   });
 }
 
 function adviseOnPrograms(
   host: string,
-  { system, kernel }: Survey,
+  { system, kernel }: HostSurvey,
   missing: readonly Requirement[],
 ): string[] {
   const programs = missing.map(({ program }) => program);
   // The commands install MongoDB 8.
-  const incompatible = programs.filter((program) => program === 'mongod' && refusesKernel('v8', kernel));
-  const { commands, unknown } = installCommandsOf(
+  const incompatible = programs.filter(
+    (program) => program === 'mongod' && isKernelIncompatible('v8', kernel),
+  );
+  const { commands, unknown } = buildInstallCommands(
     system,
     programs.filter((program) => !incompatible.includes(program)),
   );
@@ -133,18 +138,19 @@ function adviseOnPrograms(
 }
 
 /** Everything else works on these versions, so this is only a warning. */
-function listNodeWarnings(site: Installation, host: string, { programs }: Survey): string[] {
-  const version = numberIn(programs.node) ?? '';
-  if (!/^24\.[0-4]\./u.test(version) || !partsOn(site, host).includes('audit-sink')) return [];
+function listNodeWarnings(site: Installation, host: string, { programs }: HostSurvey): string[] {
+  const version = extractDottedNumber(programs.node) ?? '';
+  if (!/^24\.[0-4]\./u.test(version) || !listPartsOnHost(site, host).includes('audit-sink')) return [];
   return [
     `warning: ${host} has Node.js ${version}, which ignores the proxy-url of an audit webhook. If you use one, install Node.js 24.5 or later`,
   ];
 }
 
 /** Distributions patch kernels without changing the version number, so this is only a warning. */
-function listKernelWarnings(site: Installation, host: string, { programs, kernel }: Survey): string[] {
-  const mongodb = site.description.image ? imageOf(site, 'mongodb') : programs.mongod;
-  if (!partsOn(site, host).includes('mongodb') || !refusesKernel(String(mongodb), kernel)) return [];
+function listKernelWarnings(site: Installation, host: string, { programs, kernel }: HostSurvey): string[] {
+  const mongodb = site.description.image ? getImage(site, 'mongodb') : programs.mongod;
+  if (!listPartsOnHost(site, host).includes('mongodb') || !isKernelIncompatible(String(mongodb), kernel))
+    return [];
   const fix = site.description.image
     ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
     : 'give a new installation MongoDB 7.0';
@@ -154,7 +160,11 @@ function listKernelWarnings(site: Installation, host: string, { programs, kernel
 }
 
 /** @param mongodb what `mongod --version` prints, or the name of an image */
-export function refusesKernel(mongodb: string, kernel: string): boolean {
-  const version = numberIn(kernel) ?? '';
-  return /[v:]8(?:\.|$)/u.test(mongodb) && isAtLeast(version, '6.19') && !isAtLeast(version, '7.0.14');
+export function isKernelIncompatible(mongodb: string, kernel: string): boolean {
+  const version = extractDottedNumber(kernel) ?? '';
+  return (
+    /[v:]8(?:\.|$)/u.test(mongodb) &&
+    isVersionAtLeast(version, '6.19') &&
+    !isVersionAtLeast(version, '7.0.14')
+  );
 }

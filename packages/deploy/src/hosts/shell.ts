@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream';
 import type { Installation } from '../installation.ts';
-import { type Program, readOutput, saveOutput, startProgram } from '../program.ts';
-import { quote } from '../text.ts';
+import { type RunningProgram, readOutput, saveOutput, startProgram } from '../program.ts';
+import { shellQuote } from '../text.ts';
 
 /**
  * With these options, ssh gives up on an unresponsive host after 20 seconds, or after a minute if it was already
@@ -18,8 +18,8 @@ const PRELUDE = 'export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/
  * Starts a shell script as root on a host, over SSH. Other users on the host can see the script, but not its input. On
  * failure, `ended` rejects with ColonnadeError `unavailable` and the tail of the script's standard error.
  */
-export function startOn(site: Installation, host: string, script: string): Program {
-  const command = `exec $([ "$(id -u)" = 0 ] || echo sudo -n) sh -ec ${quote(`${PRELUDE}\n${script}`)}`;
+export function startOnHost(site: Installation, host: string, script: string): RunningProgram {
+  const command = `exec $([ "$(id -u)" = 0 ] || echo sudo -n) sh -ec ${shellQuote(`${PRELUDE}\n${script}`)}`;
   return startProgram(
     'ssh',
     [...site.description.ssh, ...SSH_OPTIONS, '-T', host, command],
@@ -29,14 +29,18 @@ export function startOn(site: Installation, host: string, script: string): Progr
   );
 }
 
-/** Runs a script as `startOn` does, and returns its output. */
-export const runOn = (
+/** Runs a script as `startOnHost` does, and returns its output. */
+export const runOnHost = (
   site: Installation,
   host: string,
   script: string,
   input?: Readable | string,
-): Promise<string> => readOutput(startOn(site, host, script), input);
+): Promise<string> => readOutput(startOnHost(site, host, script), input);
 
-/** Runs a script as `startOn` does, and writes its output to a private file. */
-export const downloadFrom = (site: Installation, host: string, script: string, file: string): Promise<void> =>
-  saveOutput(startOn(site, host, script), file);
+/** Runs a script as `startOnHost` does, and writes its output to a private file. */
+export const downloadFromHost = (
+  site: Installation,
+  host: string,
+  script: string,
+  file: string,
+): Promise<void> => saveOutput(startOnHost(site, host, script), file);

@@ -2,12 +2,12 @@
 import { isIP } from 'node:net';
 import type { Installation } from '../installation.ts';
 import { RUNTIME_ROOT } from '../shipped/pins.ts';
-import { STARTED } from './install.ts';
-import type { System } from './install-commands.ts';
-import { runOn } from './shell.ts';
+import { STARTED_DIR } from './install.ts';
+import type { HostSystem } from './install-commands.ts';
+import { runOnHost } from './shell.ts';
 
-export type Survey = {
-  system: System;
+export type HostSurvey = {
+  system: HostSystem;
   kernel: string;
   /** The first line of each program's version output. It is empty if the program is missing. */
   programs: Readonly<Record<string, string>>;
@@ -29,20 +29,20 @@ const SURVEY_COMMANDS = {
   system: `for f in /usr/lib/os-release /etc/os-release; do [ ! -r $f ] || . $f; done; echo "$(uname -m) $ID $VERSION_ID"`,
   kernel: 'uname -r',
   runtimes: `ls ${RUNTIME_ROOT} | tr '\\n' ' '`,
-  started: `ls ${STARTED} | tr '\\n' ' '`,
+  started: `ls ${STARTED_DIR} | tr '\\n' ' '`,
   listeners: `ss -Hltn | while read -r state received sent address rest; do printf '%s ' "$address"; done`,
   firewall: `if LC_ALL=C ufw status | grep -q '^Status: active'; then echo ufw; fi
 for unit in firewalld nftables; do if systemctl is-active --quiet $unit; then echo $unit; fi; done`,
 };
 
-export const numberIn = (text = ''): string | undefined => /\d[\d.]*/u.exec(text)?.[0];
+export const extractDottedNumber = (text = ''): string | undefined => /\d[\d.]*/u.exec(text)?.[0];
 
 /** @throws ColonnadeError `unavailable` */
 export async function surveyHost(
   site: Installation,
   host: string,
   programs: readonly string[],
-): Promise<Survey> {
+): Promise<HostSurvey> {
   const names = site.hosts.filter((name) => !isIP(name));
   const commands = [
     ...Object.entries(SURVEY_COMMANDS),
@@ -50,13 +50,13 @@ export async function surveyHost(
     ...names.map((name) => [`address of ${name}`, `getent ahostsv4 ${name} | sort`]),
   ];
   const script = commands.map(([, command]) => `echo ":$( (${command}) 2>/dev/null | head -n 1)"`);
-  const lines = (await runOn(site, host, script.join('\n'))).split('\n');
+  const lines = (await runOnHost(site, host, script.join('\n'))).split('\n');
   const getOutput = (topic: string) =>
     lines[commands.findIndex(([candidate]) => candidate === topic)]?.slice(1) ?? '';
   const getFields = (topic: string): string[] => getOutput(topic).match(/\S+/gu) ?? [];
   const [machine = '', id = '', version = ''] = getFields('system');
   const addresses = names.flatMap((name) => {
-    const address = numberIn(getOutput(`address of ${name}`));
+    const address = extractDottedNumber(getOutput(`address of ${name}`));
     return address === undefined ? [] : [[name, address] as const];
   });
   return {

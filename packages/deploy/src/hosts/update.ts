@@ -1,44 +1,51 @@
 // Gives a working process new files, with as little disturbance as it allows.
-import { type Installation, type Instance, nameOf } from '../installation.ts';
-import { configDir, isNats } from '../parts.ts';
-import { adoptCertificate } from '../servers/certificate.ts';
+import { getInstanceName, type Installation, type Instance } from '../installation.ts';
+import { getConfigDir, isNats } from '../parts.ts';
+import { reloadCertificate } from '../servers/certificate.ts';
 import { demoteRedis } from '../servers/redis.ts';
-import { pathLineOf } from '../shipped/path-line.ts';
-import { install, recordStart, runtimeOf, type Wanted, writeWanted } from './install.ts';
-import type { Installed } from './installed.ts';
-import { runOn } from './shell.ts';
+import { renderPathExport } from '../shipped/path-line.ts';
+import {
+  buildRecordStartScript,
+  type DesiredState,
+  getRuntime,
+  installInstance,
+  writeDesiredState,
+} from './install.ts';
+import type { InstalledInstance } from './installed.ts';
+import { runOnHost } from './shell.ts';
 
 /**
  * Reloads a process if it can. Otherwise the process hands over its duties, and then restarts.
  * @returns the action taken, or undefined if nothing changed
  */
-export async function update(
+export async function updateInstance(
   site: Installation,
   instance: Instance,
-  desired: Wanted,
-  current: Installed | undefined,
+  desired: DesiredState,
+  current: InstalledInstance | undefined,
 ): Promise<'restarted' | 'reloaded' | undefined> {
   if (desired.reloads) {
-    if (!(await writeWanted(site, instance, desired, [buildReloadScript(site, instance)]))) return undefined;
+    if (!(await writeDesiredState(site, instance, desired, [buildReloadScript(site, instance)])))
+      return undefined;
     const pem = desired.files['tls.crt'] ?? '';
     const failure =
-      pem === current?.files['tls.crt'] ? undefined : await adoptCertificate(site, instance, pem);
+      pem === current?.files['tls.crt'] ? undefined : await reloadCertificate(site, instance, pem);
     if (failure === undefined) {
-      await runOn(site, instance.host, recordStart(instance, desired));
+      await runOnHost(site, instance.host, buildRecordStartScript(instance, desired));
       return 'reloaded';
     }
-    site.say(`${instance.host}: ${nameOf(instance)} did not reload its certificate (${failure})`);
+    site.say(`${instance.host}: ${getInstanceName(instance)} did not reload its certificate (${failure})`);
   }
   const isPlanned = site.isCluster && current !== undefined && current.started !== desired.wanted;
   const beforeRestart = isPlanned ? await handOver(site, instance) : undefined;
-  return (await install(site, instance, desired, beforeRestart)) ? 'restarted' : undefined;
+  return (await installInstance(site, instance, desired, beforeRestart)) ? 'restarted' : undefined;
 }
 
 /** @returns a script that completes the handover on the host, if one is needed */
 async function handOver(site: Installation, { part, host }: Instance): Promise<string | undefined> {
   if (part === 'redis') await demoteRedis(site, host);
   // In lame duck mode, NATS passes on what it leads, and only then drops its clients. It ignores SIGTERM meanwhile.
-  return isNats(part) ? runtimeOf(site, host).signal?.(part, 'USR2') : undefined;
+  return isNats(part) ? getRuntime(site, host).signal?.(part, 'USR2') : undefined;
 }
 
 /**
@@ -47,6 +54,6 @@ async function handOver(site: Installation, { part, host }: Instance): Promise<s
  */
 function buildReloadScript(site: Installation, { part, host }: Instance): string {
   if (!isNats(part)) return '';
-  const test = `${pathLineOf(site, host, 'nats-server')}nats-server -t -c ${configDir(part)}/nats.conf >&2`;
-  return `${test}; ${runtimeOf(site, host).signal?.(part, 'HUP')}`;
+  const test = `${renderPathExport(site, host, 'nats-server')}nats-server -t -c ${getConfigDir(part)}/nats.conf >&2`;
+  return `${test}; ${getRuntime(site, host).signal?.(part, 'HUP')}`;
 }

@@ -2,11 +2,11 @@
 import { collectVitals } from '@colonnade/bus';
 import { explainRootKeyCheck, type Vitals } from '@colonnade/contracts';
 import { TPM_DIR } from '../config/root-key.ts';
-import { runOn } from '../hosts/shell.ts';
-import { hostsOf, type Installation, reachable } from '../installation.ts';
-import type { Finding } from '../look.ts';
+import { runOnHost } from '../hosts/shell.ts';
+import { filterReachable, type Installation, listHosts } from '../installation.ts';
+import type { DoctorFinding } from '../look.ts';
 import { withNats } from '../servers/nats.ts';
-import { messageOf } from '../text.ts';
+import { getErrorMessage } from '../text.ts';
 
 const VITALS_WAIT_MS = 3000;
 const REBIND_COMMAND = '"colonnade deploy apply --recovery-key FILE"';
@@ -14,31 +14,31 @@ const REBIND_COMMAND = '"colonnade deploy apply --recovery-key FILE"';
 const UNUSED_PCR = '22';
 
 /** Never runs `unwrap` itself, because only crypto-kms knows whether another attempt could lock an HSM. */
-export async function examineProtector(site: Installation): Promise<Finding[]> {
+export async function checkProtector(site: Installation): Promise<DoctorFinding[]> {
   const { root_key } = site.description;
   if (root_key === undefined) return [];
   if (root_key.tpm) {
-    const hosts = reachable(site, hostsOf(site, 'crypto-kms'));
+    const hosts = filterReachable(site, listHosts(site, 'crypto-kms'));
     return await Promise.all(hosts.map((host) => checkTpm(site, host)));
   }
   try {
     const vitals = await withNats(site, 'operator', (nats) => collectVitals(nats, VITALS_WAIT_MS));
     return evaluateUnwrapChecks(vitals);
   } catch (error) {
-    return [{ check: 'root key', ok: false, detail: `cannot ask crypto-kms: ${messageOf(error)}` }];
+    return [{ check: 'root key', ok: false, detail: `cannot ask crypto-kms: ${getErrorMessage(error)}` }];
   }
 }
 
-async function checkTpm(site: Installation, host: string): Promise<Finding> {
+async function checkTpm(site: Installation, host: string): Promise<DoctorFinding> {
   const check = `root key on ${host}`;
   const script = `for file in ${TPM_DIR}/root-key-*; do
   systemd-creds decrypt "$file" - >/dev/null; tr -d '\\n' <"$file"; echo
 done`;
   try {
-    const credentials = (await runOn(site, host, script)).split('\n');
-    return { check, ...judgeTpmBinding(credentials, site.description.root_key?.pcrs) };
+    const credentials = (await runOnHost(site, host, script)).split('\n');
+    return { check, ...evaluateTpmBinding(credentials, site.description.root_key?.pcrs) };
   } catch (error) {
-    const detail = `the TPM cannot decrypt it, so crypto-kms could not start: run ${REBIND_COMMAND} (${messageOf(error)})`;
+    const detail = `the TPM cannot decrypt it, so crypto-kms could not start: run ${REBIND_COMMAND} (${getErrorMessage(error)})`;
     return { check, ok: false, detail };
   }
 }
@@ -47,10 +47,10 @@ done`;
  * Warns about a key that is bound to a PCR that colonnade.yaml doesn't list. Release 0.3.0 always used PCR 7.
  * @param credentials files from `systemd-creds encrypt`, which are in base64
  */
-export function judgeTpmBinding(
+export function evaluateTpmBinding(
   credentials: readonly string[],
   configuredPcrs: readonly string[] = [],
-): Omit<Finding, 'check'> {
+): Omit<DoctorFinding, 'check'> {
   const unlisted = new Set(credentials.flatMap(parsePcrs)).difference(
     new Set([...configuredPcrs, UNUSED_PCR]),
   );
@@ -67,8 +67,8 @@ function parsePcrs(credential: string): string[] {
   return Array.from({ length: 24 }, (_, pcr) => (mask & (1 << pcr) ? [String(pcr)] : [])).flat();
 }
 
-function evaluateUnwrapChecks(vitals: readonly Vitals[]): Finding[] {
-  const findings = vitals.flatMap(({ host, root_key: lastCheck }): Finding[] => {
+function evaluateUnwrapChecks(vitals: readonly Vitals[]): DoctorFinding[] {
+  const findings = vitals.flatMap(({ host, root_key: lastCheck }): DoctorFinding[] => {
     if (lastCheck === undefined) return [];
     const check = `root key on ${host}`;
     if (lastCheck.state === 'ok')

@@ -1,38 +1,38 @@
 // The root keys in the `secrets` folder. Each is either a plain file NAME, or a set of protected files such as NAME.age
 // and NAME.id.
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Installation, isRetiring } from '../installation.ts';
-import { orRecover } from '../secrets.ts';
-import { digest, messageOf } from '../text.ts';
+import { type Installation, isBootstrapTokenRetired } from '../installation.ts';
+import { formatRecoverHint } from '../secrets.ts';
+import { computeDigest, getErrorMessage } from '../text.ts';
 import { decryptWithRecovery, runProtector } from './programs.ts';
 
 /** The old key exists only during a rotation. */
-export const ROOT_KEYS = ['root-key', 'old-root-key'] as const;
-export type RootKeyName = (typeof ROOT_KEYS)[number];
+export const ROOT_KEY_NAMES = ['root-key', 'old-root-key'] as const;
+export type RootKeyName = (typeof ROOT_KEY_NAMES)[number];
 
 /** The extensions of the protected files that hosts can hold. `pub` verifies sign-ins made with the key. */
-export const EXTENSIONS = ['age', 'wrapped', 'id', 'pub'] as const;
+export const PROTECTED_KEY_EXTENSIONS = ['age', 'wrapped', 'id', 'pub'] as const;
 
 /** The extensions of the protected files that this installation needs for a key. */
-export function extensionsOf(site: Installation, name: RootKeyName): string[] {
+export function listRequiredKeyExtensions(site: Installation, name: RootKeyName): string[] {
   const isNeeded = {
     age: true,
     id: true,
     wrapped: !site.description.root_key?.tpm,
-    pub: name === 'root-key' && isRetiring(site),
+    pub: name === 'root-key' && isBootstrapTokenRetired(site),
   };
-  return EXTENSIONS.filter((extension) => isNeeded[extension]);
+  return PROTECTED_KEY_EXTENSIONS.filter((extension) => isNeeded[extension]);
 }
 
 /** Whether a file of `secrets` belongs to a root key, in either form. */
-export const isOfRootKey = (file: string): boolean => /^(?:old-)?root-key(?:\.|$)/u.test(file);
+export const isRootKeyFile = (file: string): boolean => /^(?:old-)?root-key(?:\.|$)/u.test(file);
 
 /** Whether the installation has this key, in any form. */
 export const hasRootKey = ({ secrets, openedKeys }: Installation, name: RootKeyName): boolean =>
   openedKeys.has(name) || [name, `${name}.age`, `${name}.id`].some(secrets.has);
 
-export const rootKeysInUse = (site: Installation): RootKeyName[] =>
-  ROOT_KEYS.filter((name) => name === 'root-key' || hasRootKey(site, name));
+export const listRootKeysInUse = (site: Installation): RootKeyName[] =>
+  ROOT_KEY_NAMES.filter((name) => name === 'root-key' || hasRootKey(site, name));
 
 /** Whether the operator has renamed the protected root key, which asks this run to create a new one. */
 export const isRotationRequested = (site: Installation): boolean =>
@@ -44,7 +44,7 @@ export const isRotationRequested = (site: Installation): boolean =>
  */
 export function findKeyId({ secrets, openedKeys }: Installation, name: RootKeyName): string | undefined {
   const keys = [secrets.find(name), openedKeys.get(name)].filter((key) => key !== undefined);
-  const [id, other] = new Set([secrets.find(`${name}.id`) ?? [], keys.map(digest)].flat());
+  const [id, other] = new Set([secrets.find(`${name}.id`) ?? [], keys.map(computeDigest)].flat());
   if (other === undefined) return id;
   throw new ColonnadeError(
     'misconfigured',
@@ -56,15 +56,15 @@ export function findKeyId({ secrets, openedKeys }: Installation, name: RootKeyNa
  * The known digests of the current and old root keys.
  * @throws any error from `findKeyId`
  */
-export const keyIdsOf = (site: Installation): string[] =>
-  ROOT_KEYS.flatMap((name) => findKeyId(site, name) ?? []);
+export const listRootKeyIds = (site: Installation): string[] =>
+  ROOT_KEY_NAMES.flatMap((name) => findKeyId(site, name) ?? []);
 
 /**
  * The digest of the root key.
  * @throws any error from `findKeyId` or `Secrets.rootKey`
  */
-export const rootKeyIdOf = (site: Installation): string =>
-  findKeyId(site, 'root-key') ?? digest(site.secrets.rootKey());
+export const getRootKeyId = (site: Installation): string =>
+  findKeyId(site, 'root-key') ?? computeDigest(site.secrets.rootKey());
 
 /**
  * Returns the key as base64, from its plain file, with the recovery key, or through `unwrap`. The result is cached in
@@ -72,7 +72,7 @@ export const rootKeyIdOf = (site: Installation): string =>
  * @returns undefined if the installation has no such key
  * @throws ColonnadeError `misconfigured`
  */
-export function openRootKey(site: Installation, name: RootKeyName): string | undefined {
+export function loadRootKey(site: Installation, name: RootKeyName): string | undefined {
   if (!hasRootKey(site, name)) return undefined;
   const key = site.openedKeys.get(name) ?? site.secrets.find(name) ?? decryptRootKey(site, name);
   site.openedKeys.set(name, key);
@@ -82,11 +82,11 @@ export function openRootKey(site: Installation, name: RootKeyName): string | und
 
 /**
  * Returns both keys, for a test restore.
- * @throws any error from `openRootKey` or `Secrets.rootKey`
+ * @throws any error from `loadRootKey` or `Secrets.rootKey`
  */
-export const openRootKeys = (site: Installation) => ({
-  key: openRootKey(site, 'root-key') ?? site.secrets.rootKey(),
-  oldKey: openRootKey(site, 'old-root-key'),
+export const loadRootKeys = (site: Installation) => ({
+  key: loadRootKey(site, 'root-key') ?? site.secrets.rootKey(),
+  oldKey: loadRootKey(site, 'old-root-key'),
 });
 
 function decryptRootKey(site: Installation, name: RootKeyName): string {
@@ -97,13 +97,13 @@ function decryptRootKey(site: Installation, name: RootKeyName): string {
   const createRefusal = (reason: string) => new ColonnadeError('misconfigured', reason);
   if (recoveryKey !== undefined)
     throw createRefusal(
-      `${secrets.path(age)} is missing: copy it from a backup${orRecover(description.kubernetes)}`,
+      `${secrets.path(age)} is missing: copy it from a backup${formatRecoverHint(description.kubernetes)}`,
     );
   if (description.root_key?.unwrap === undefined || !secrets.has(wrapped))
     throw createRefusal(`${secrets.path(name)} is protected: add --recovery-key FILE`);
   try {
     return String(runProtector(site, 'unwrap', Buffer.from(secrets.get(wrapped), 'base64'))).trim();
   } catch (error) {
-    throw createRefusal(`${messageOf(error)}. If this machine cannot unwrap, add --recovery-key FILE`);
+    throw createRefusal(`${getErrorMessage(error)}. If this machine cannot unwrap, add --recovery-key FILE`);
   }
 }

@@ -4,12 +4,12 @@ import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { explainKeyCommand, KEY_COMMAND_LIMIT_S } from '@colonnade/keyring';
+import { describeKeyCommandFailure, KEY_COMMAND_TIMEOUT_S } from '@colonnade/keyring';
 import { PACKAGE_ROOT } from '@colonnade/service-kit/programs';
 import type { Installation } from '../installation.ts';
 
 /** The folder of the recipes in a release. `wrap` and `unwrap` find it as `$RECIPES`. */
-export const RECIPES = 'infra/root-key';
+export const RECIPES_DIR = 'infra/root-key';
 
 /**
  * Encrypts a key to the recovery keys, in ASCII armor.
@@ -40,8 +40,8 @@ export function runProtector(site: Installation, verb: 'wrap' | 'unwrap', input:
   const output = run(`root_key.${verb}`, '/bin/sh', ['-c', site.description.root_key?.[verb] ?? ''], {
     input,
     cwd: site.dir,
-    env: { ...process.env, RECIPES: path.join(PACKAGE_ROOT, RECIPES) },
-    timeout: KEY_COMMAND_LIMIT_S * 1000,
+    env: { ...process.env, RECIPES: path.join(PACKAGE_ROOT, RECIPES_DIR) },
+    timeout: KEY_COMMAND_TIMEOUT_S * 1000,
   });
   if (output.length > 0) return output;
   throw new ColonnadeError(
@@ -57,6 +57,6 @@ function run(label: string, program: string, args: readonly string[], options: S
   const createError = (reason: string) => new ColonnadeError('misconfigured', `${label} ${reason}`);
   if (code === 'ENOENT')
     throw createError(`is not on the PATH of this machine: install the package "${program}"`);
-  if (code === 'ETIMEDOUT') throw createError(`did not finish within ${KEY_COMMAND_LIMIT_S} s`);
-  throw createError(explainKeyCommand(status ?? signal, String(stderr ?? error?.message)));
+  if (code === 'ETIMEDOUT') throw createError(`did not finish within ${KEY_COMMAND_TIMEOUT_S} s`);
+  throw createError(describeKeyCommandFailure(status ?? signal, String(stderr ?? error?.message)));
 }

@@ -1,22 +1,22 @@
 // Writes the protected files of the root keys, and deletes the plain ones.
 import { ColonnadeError } from '@colonnade/contracts';
-import { publicKeyOf } from '@colonnade/identity';
+import { derivePublicKey } from '@colonnade/identity';
 import type { Installation } from '../installation.ts';
-import { makeRootKey, orRecover } from '../secrets.ts';
-import { digest, messageOf } from '../text.ts';
+import { formatRecoverHint, generateRootKey } from '../secrets.ts';
+import { computeDigest, getErrorMessage } from '../text.ts';
 import {
-  extensionsOf,
   findKeyId,
   hasRootKey,
-  keyIdsOf,
-  openRootKey,
-  ROOT_KEYS,
+  listRequiredKeyExtensions,
+  listRootKeyIds,
+  listRootKeysInUse,
+  loadRootKey,
+  ROOT_KEY_NAMES,
   type RootKeyName,
-  rootKeysInUse,
 } from './keys.ts';
 import { decryptWithRecovery, encryptForRecovery, runProtector } from './programs.ts';
 
-export const IF_GONE =
+export const LOST_PROTECTOR_ADVICE =
   'If the protector is gone, remove "root_key" and its "settings" from colonnade.yaml: see docs/security/root-key.md#if-the-protector-is-gone';
 
 const createRefusal = (reason: string) =>
@@ -30,13 +30,13 @@ export function checkRootKeys(site: Installation): void {
   const isProtected = site.description.root_key !== undefined;
   if (!isProtected && site.recoveryKey !== undefined)
     throw createRefusal('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
-  for (const name of rootKeysInUse(site)) {
+  for (const name of listRootKeysInUse(site)) {
     findKeyId(site, name);
     if (!isProtected) requirePlain(site, name);
     else if (site.recoveryKey === undefined) requireProtected(site, name);
-    else openRootKey(site, name);
+    else loadRootKey(site, name);
   }
-  const [id, oldId] = keyIdsOf(site);
+  const [id, oldId] = listRootKeyIds(site);
   // This happens if the operator renamed the protected files but left a plain one behind.
   if (isProtected && oldId !== undefined && id === oldId)
     throw createRefusal(
@@ -53,7 +53,7 @@ function requirePlain(site: Installation, name: RootKeyName): void {
 
 function requireProtected(site: Installation, name: RootKeyName): void {
   const { secrets } = site;
-  const missing = extensionsOf(site, name)
+  const missing = listRequiredKeyExtensions(site, name)
     .map((extension) => `${name}.${extension}`)
     .find((file) => !secrets.find(file));
   if (missing?.endsWith('.pub'))
@@ -64,7 +64,7 @@ function requireProtected(site: Installation, name: RootKeyName): void {
     throw createRefusal(
       secrets.has(name)
         ? `${secrets.path(name)} is not protected yet: add --recovery-key FILE`
-        : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, restore it${orRecover(site.description.kubernetes)}`,
+        : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, restore it${formatRecoverHint(site.description.kubernetes)}`,
     );
   // An age file does not list its recipients. Without this check, a removed recovery key could still decrypt it.
   if ((secrets.find(`${name}.recipients`) ?? formatRecipients(site)) !== formatRecipients(site))
@@ -86,7 +86,7 @@ function computeProtectionDigest(
 ): string {
   const { wrap, pcrs = [] } = site.description.root_key ?? {};
   const wrapped = wrap === undefined ? undefined : read(`${name}.wrapped`);
-  return digest(JSON.stringify([wrap, read(`${name}.age`)?.trim(), wrapped, ...pcrs]));
+  return computeDigest(JSON.stringify([wrap, read(`${name}.age`)?.trim(), wrapped, ...pcrs]));
 }
 
 const formatRecipients = ({ description }: Installation) =>
@@ -100,9 +100,9 @@ export function protectRootKeys(site: Installation): void {
   const { recoveryKey, description } = site;
   if (recoveryKey === undefined || description.root_key === undefined) return;
   // Run all programs before writing, so that a failure leaves the folder untouched.
-  const files = rootKeysInUse(site).flatMap((name) => buildProtectedFiles(site, name, recoveryKey));
+  const files = listRootKeysInUse(site).flatMap((name) => buildProtectedFiles(site, name, recoveryKey));
   for (const [file, text] of files) site.secrets.put(file, text);
-  if (description.root_key.tpm) for (const name of ROOT_KEYS) site.secrets.remove(`${name}.wrapped`);
+  if (description.root_key.tpm) for (const name of ROOT_KEY_NAMES) site.secrets.remove(`${name}.wrapped`);
 }
 
 /**
@@ -110,8 +110,8 @@ export function protectRootKeys(site: Installation): void {
  */
 function buildProtectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
   const { secrets, description } = site;
-  const existing = openRootKey(site, name);
-  const key = existing ?? makeRootKey();
+  const existing = loadRootKey(site, name);
+  const key = existing ?? generateRootKey();
   const age = `${name}.age`;
   // A restore into an empty folder has a key but no files.
   const wasProtected = secrets.has(age) || (existing !== undefined && !secrets.has(name));
@@ -128,15 +128,15 @@ function buildProtectedFiles(site: Installation, name: RootKeyName, recoveryKey:
   if (!decryptsToKey(encrypted, 'does not match any key in root_key.recovery'))
     throw createRefusal('age did not return the original root key');
   const files: [string, string][] = [[age, encrypted]];
-  const extensions = extensionsOf(site, name);
+  const extensions = listRequiredKeyExtensions(site, name);
   if (extensions.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key, wasProtected)]);
-  if (extensions.includes('pub')) files.push([`${name}.pub`, publicKeyOf(Buffer.from(key, 'base64'))]);
+  if (extensions.includes('pub')) files.push([`${name}.pub`, derivePublicKey(Buffer.from(key, 'base64'))]);
   const verifiedDigest = computeProtectionDigest(site, name, (file) => new Map(files).get(file));
   return [
     ...files,
     [`${name}.recipients`, formatRecipients(site)],
     [`${name}.proved`, verifiedDigest],
-    [`${name}.id`, digest(key)],
+    [`${name}.id`, computeDigest(key)],
   ];
 }
 
@@ -147,22 +147,22 @@ function wrap(site: Installation, key: string, wasProtected: boolean): string {
   } catch (error) {
     // During the first setup, there is no protector yet that could be gone.
     if (!wasProtected) throw error;
-    throw new ColonnadeError('misconfigured', `${messageOf(error)}. ${IF_GONE}`);
+    throw new ColonnadeError('misconfigured', `${getErrorMessage(error)}. ${LOST_PROTECTOR_ADVICE}`);
   }
   const text = wrapped.toString('latin1').replaceAll('\n', '');
   if (!text.includes(key) && !text.includes(btoa(key))) return wrapped.toString('base64');
   throw createRefusal('root_key.wrap printed the root key itself: it must encrypt its input');
 }
 
-export const plainKeysOf = ({ description, secrets }: Installation): RootKeyName[] =>
-  description.root_key === undefined ? [] : ROOT_KEYS.filter(secrets.has);
+export const listLeftoverPlainKeys = ({ description, secrets }: Installation): RootKeyName[] =>
+  description.root_key === undefined ? [] : ROOT_KEY_NAMES.filter(secrets.has);
 
 /**
  * Call this last, once crypto-kms is running with the protected key.
  * @throws ColonnadeError `misconfigured`
  */
 export function deletePlainKeys(site: Installation): void {
-  for (const name of plainKeysOf(site)) {
+  for (const name of listLeftoverPlainKeys(site)) {
     requireProtected(site, name);
     findKeyId(site, name);
     site.secrets.remove(name);

@@ -1,19 +1,19 @@
-import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
+import { buildHostsFile, HOSTS_FILE } from '../config/host-names.ts';
 import {
-  accountOf,
+  getAccount,
+  getImage,
+  getInstanceEnv,
+  getInstanceName,
+  getStateDir,
   type Installation,
   type Instance,
-  imageOf,
-  instancesOf,
-  nameOf,
-  ownVariablesOf,
-  partsOn,
-  stateDir,
-  stopsByKill,
+  listInstances,
+  listPartsOnHost,
+  shouldStopWithSigkill,
 } from '../installation.ts';
-import { CONFIG_ROOT, configDir, DEFAULT_PORTS, isService, type Part } from '../parts.ts';
+import { CONFIG_ROOT, DEFAULT_PORTS, getConfigDir, isService, type Part } from '../parts.ts';
 import { toYaml } from '../text.ts';
-import { type Runtime, TRIAL_DIR } from './runtime.ts';
+import { type HostRuntime, TRIAL_DIR } from './runtime.ts';
 
 const COMPOSE_FILE = `${CONFIG_ROOT}/compose.yaml`;
 const COMPOSE = `docker compose -f ${COMPOSE_FILE}`;
@@ -28,17 +28,17 @@ function buildRemoveScript(name: string): string {
 }
 
 /** One Compose file for a host, with the same folders and ports as under systemd. */
-export function compose(site: Installation, host: string): Runtime {
-  const parts = partsOn(site, host);
+export function createComposeRuntime(site: Installation, host: string): HostRuntime {
+  const parts = listPartsOnHost(site, host);
   const owner = (part: Part) => {
     // Derived from the port, so that the ID stays the same when parts are added.
-    const id = 30_000 + DEFAULT_PORTS[accountOf(site, part)];
+    const id = 30_000 + DEFAULT_PORTS[getAccount(site, part)];
     return `${id}:${id}`;
   };
-  const buildService = ({ part, copy }: Omit<Instance, 'host'>, config = configDir(part)) => ({
-    image: site.facts.get(host)?.keptImages?.[String(imageOf(site, part))] ?? imageOf(site, part),
-    entrypoint: ['/bin/sh', '-e', `${configDir(part)}/start`],
-    ...(copy !== undefined && { environment: ownVariablesOf(site, { part, host, copy }) }),
+  const buildService = ({ part, copy }: Omit<Instance, 'host'>, config = getConfigDir(part)) => ({
+    image: site.facts.get(host)?.keptImages?.[String(getImage(site, part))] ?? getImage(site, part),
+    entrypoint: ['/bin/sh', '-e', `${getConfigDir(part)}/start`],
+    ...(copy !== undefined && { environment: getInstanceEnv(site, { part, host, copy }) }),
     user: owner(part),
     network_mode: 'host',
     restart: 'always',
@@ -50,22 +50,22 @@ export function compose(site: Installation, host: string): Runtime {
     ...(isService(part) && parts.includes('nats') && { depends_on: ['nats'] }),
     // The image's default stop signal closes the port, and then waits for every open console session.
     ...(part === 'proxy' && { stop_signal: 'SIGTERM' }),
-    ...(stopsByKill(site, part) && { stop_signal: 'SIGKILL' }),
+    ...(shouldStopWithSigkill(site, part) && { stop_signal: 'SIGKILL' }),
     stop_grace_period: '40s',
     ulimits: { core: 0, nofile: site.description.open_files ?? 65_536 },
     logging: { driver: 'local' },
     tmpfs: ['/tmp'],
     volumes: [
-      `${config}:${configDir(part)}:ro`,
-      `${stateDir(site, part)}:${stateDir(site, part)}`,
-      ...(HOSTS_FILE in hostNames(site, part, host)
-        ? [`${configDir(part)}/${HOSTS_FILE}:/etc/hosts:ro`]
+      `${config}:${getConfigDir(part)}:ro`,
+      `${getStateDir(site, part)}:${getStateDir(site, part)}`,
+      ...(HOSTS_FILE in buildHostsFile(site, part, host)
+        ? [`${getConfigDir(part)}/${HOSTS_FILE}:/etc/hosts:ro`]
         : []),
     ],
   });
-  const processes = instancesOf(site).filter((instance) => instance.host === host);
+  const processes = listInstances(site).filter((instance) => instance.host === host);
   const services = Object.fromEntries(
-    processes.map((instance) => [nameOf(instance), buildService(instance)]),
+    processes.map((instance) => [getInstanceName(instance), buildService(instance)]),
   );
   return {
     files: () => ({ [COMPOSE_FILE]: toYaml({ name: 'colonnade', services }) }),

@@ -1,14 +1,14 @@
 import type { Instance } from '../installation.ts';
 import type { Part } from '../parts.ts';
-import type { Files } from '../text.ts';
+import type { FileMap } from '../text.ts';
 
 /** A trial keeps its files in this in-memory folder. Its `config` subfolder replaces the part's own. */
 export const TRIAL_DIR = '/run/colonnade-trial';
 
 /** Starts and stops the parts on a host. Most methods return shell commands, and each `name` comes from `nameOf`. */
-export type Runtime = {
+export type HostRuntime = {
   /** The files that describe a process, by absolute path. `code` is the folder of the release. */
-  files(process: Omit<Instance, 'host'>, code: string): Files;
+  files(process: Omit<Instance, 'host'>, code: string): FileMap;
   /**
    * The portion of those files that applies to this process, if they also describe others. The process restarts when
    * this changes.
@@ -32,5 +32,5 @@ export type Runtime = {
    * Runs a trial's `start` script once, with the part's account and sandbox. `run` prints the script's output, and
    * fails if the script fails.
    */
-  trial(part: Part, code: string): { files: Files; load: string; run: string };
+  trial(part: Part, code: string): { files: FileMap; load: string; run: string };
 };

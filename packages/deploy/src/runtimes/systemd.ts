@@ -1,17 +1,17 @@
 import path from 'node:path';
-import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
-import { TPM_DIR, TPM_FAULT_FILE, tpmFileOf, tpmFilesOf } from '../config/root-key.ts';
+import { buildHostsFile, HOSTS_FILE } from '../config/host-names.ts';
+import { getTpmFileName, listTpmFiles, TPM_DIR, TPM_FAILURE_FILE } from '../config/root-key.ts';
 import {
-  accountOf,
+  getAccount,
+  getInstanceEnv,
+  getInstanceName,
+  getStateDir,
   type Installation,
   type Instance,
-  nameOf,
-  ownVariablesOf,
-  stateDir,
-  stopsByKill,
+  shouldStopWithSigkill,
 } from '../installation.ts';
-import { configDir, isService, type Part, SERVERS } from '../parts.ts';
-import { type Runtime, TRIAL_DIR } from './runtime.ts';
+import { getConfigDir, isService, type Part, SERVERS } from '../parts.ts';
+import { type HostRuntime, TRIAL_DIR } from './runtime.ts';
 
 const getUnitName = (name: string) => `colonnade-${name}.service`;
 const getUnitPath = (name: string) => `/etc/systemd/system/${getUnitName(name)}`;
@@ -24,7 +24,7 @@ const TRIAL_UNIT = 'colonnade-trial.service';
 const renderTrialSection = (part: Part) => `[Service]
 Type=oneshot
 Restart=no
-BindReadOnlyPaths=${TRIAL_DIR}/config:${configDir(part)}
+BindReadOnlyPaths=${TRIAL_DIR}/config:${getConfigDir(part)}
 StandardOutput=file:${TRIAL_DIR}/output
 StandardError=file:${TRIAL_DIR}/errors
 `;
@@ -36,16 +36,18 @@ fi
 cat ${TRIAL_DIR}/output`;
 
 /** One unit and one account for each part. */
-export function systemd(site: Installation, host: string): Runtime {
-  const getUser = (part: Part) => `colonnade-${accountOf(site, part)}`;
-  const renderSysusersLine = (part: Part) => `u ${getUser(part)} - Colonnade ${stateDir(site, part)}`;
+export function createSystemdRuntime(site: Installation, host: string): HostRuntime {
+  const getUser = (part: Part) => `colonnade-${getAccount(site, part)}`;
+  const renderSysusersLine = (part: Part) => `u ${getUser(part)} - Colonnade ${getStateDir(site, part)}`;
   return {
     files(process, releaseDir) {
       const { part } = process;
       const unit = renderUnit(site, { ...process, host }, getUser(part), isService(part) ? releaseDir : '/');
       const hasTpm = part === 'crypto-kms' && site.description.root_key?.tpm;
       return {
-        [getUnitPath(nameOf(process))]: hasTpm ? `${unit}\n[Unit]\nWants=${getUnitName(TPM_CHECK)}\n` : unit,
+        [getUnitPath(getInstanceName(process))]: hasTpm
+          ? `${unit}\n[Unit]\nWants=${getUnitName(TPM_CHECK)}\n`
+          : unit,
         ...(hasTpm && { [TPM_CHECK_FILE]: renderTpmCheckUnit(site) }),
         [`/etc/sysusers.d/${getUser(part)}.conf`]: `${renderSysusersLine(part)}\n`,
       };
@@ -77,24 +79,24 @@ function renderDeviceSettings(site: Installation, part: Part): string {
   const { tpm, devices = [] } = site.description.root_key ?? {};
   const allowed = [...(tpm ? ['/dev/tpmrm0'] : []), ...devices];
   if (part !== 'crypto-kms' || allowed.length === 0) return 'PrivateDevices=yes';
-  const loads = tpmFilesOf(site).map((file) => `LoadCredentialEncrypted=${file}:${TPM_DIR}/${file}`);
+  const loads = listTpmFiles(site).map((file) => `LoadCredentialEncrypted=${file}:${TPM_DIR}/${file}`);
   return ['DevicePolicy=closed', ...allowed.map((device) => `DeviceAllow=${device} rw`), ...loads].join('\n');
 }
 
 /** Only root can decrypt a credential, so this unit tests the TPM and leaves any fault for crypto-kms to report. */
 function renderTpmCheckUnit(site: Installation): string {
-  const decrypt = `systemd-creds decrypt ${TPM_DIR}/${tpmFileOf(site, 'root-key')} - 2>&1 >/dev/null`;
-  const report = `echo "the TPM cannot decrypt the root key: $$errors" >${TPM_FAULT_FILE}`;
+  const decrypt = `systemd-creds decrypt ${TPM_DIR}/${getTpmFileName(site, 'root-key')} - 2>&1 >/dev/null`;
+  const report = `echo "the TPM cannot decrypt the root key: $$errors" >${TPM_FAILURE_FILE}`;
   return `[Unit]
 Description=Colonnade: regular check of the TPM
 PartOf=${getUnitName('crypto-kms')}
 StopWhenUnneeded=yes
 
 [Service]
-ExecStart=/bin/sh -c 'while :; do sleep 900; if errors=$$(${decrypt}); then rm -f ${TPM_FAULT_FILE}; else ${report}; fi; done'
+ExecStart=/bin/sh -c 'while :; do sleep 900; if errors=$$(${decrypt}); then rm -f ${TPM_FAILURE_FILE}; else ${report}; fi; done'
 Restart=always
 RestartSec=2
-RuntimeDirectory=${path.posix.basename(path.posix.dirname(TPM_FAULT_FILE))}
+RuntimeDirectory=${path.posix.basename(path.posix.dirname(TPM_FAILURE_FILE))}
 LimitCORE=0
 MemorySwapMax=0
 NoNewPrivileges=yes
@@ -106,21 +108,21 @@ RestrictAddressFamilies=AF_UNIX AF_NETLINK
 
 function renderUnit(site: Installation, instance: Instance, user: string, workdir: string): string {
   const { part, host } = instance;
-  const variables = Object.entries(ownVariablesOf(site, instance)).map(
+  const variables = Object.entries(getInstanceEnv(site, instance)).map(
     (entry) => `Environment=${entry.join('=')}\n`,
   );
-  const state = stateDir(site, part);
-  const kill = stopsByKill(site, part) ? 'KillSignal=SIGKILL\nSuccessExitStatus=SIGKILL\n' : '';
+  const state = getStateDir(site, part);
+  const kill = shouldStopWithSigkill(site, part) ? 'KillSignal=SIGKILL\nSuccessExitStatus=SIGKILL\n' : '';
   const capabilities =
     part === 'proxy' && site.ports.proxy < 1024
       ? 'CAP_NET_BIND_SERVICE\nAmbientCapabilities=CAP_NET_BIND_SERVICE'
       : '';
   const hostsMount =
-    HOSTS_FILE in hostNames(site, part, host)
-      ? `BindReadOnlyPaths=${configDir(part)}/${HOSTS_FILE}:/etc/hosts\n`
+    HOSTS_FILE in buildHostsFile(site, part, host)
+      ? `BindReadOnlyPaths=${getConfigDir(part)}/${HOSTS_FILE}:/etc/hosts\n`
       : '';
   return `[Unit]
-Description=Colonnade: ${nameOf(instance)}
+Description=Colonnade: ${getInstanceName(instance)}
 Wants=network-online.target
 After=${['network-online.target', ...(isService(part) ? SERVERS.map(getUnitName) : [])].join(' ')}
 RequiresMountsFor=${state}
@@ -130,12 +132,12 @@ StartLimitIntervalSec=0
 [Service]
 User=${user}
 WorkingDirectory=${workdir}
-${variables.join('')}ExecStart=/bin/sh -e ${configDir(part)}/start
+${variables.join('')}ExecStart=/bin/sh -e ${getConfigDir(part)}/start
 Restart=always
 RestartSec=2
 KillMode=mixed
 ${kill}TimeoutStopSec=40
-SyslogIdentifier=colonnade-${nameOf(instance)}
+SyslogIdentifier=colonnade-${getInstanceName(instance)}
 UMask=0077
 LimitNOFILE=65536
 # A core dump or swap would hold decrypted secrets.

@@ -3,9 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import net from 'node:net';
 import tls from 'node:tls';
-import { type Installation, type Instance, portOf } from '../installation.ts';
+import { getInstancePort, type Installation, type Instance } from '../installation.ts';
 import { isNats } from '../parts.ts';
-import { tryFor } from '../retry.ts';
+import { tryUntilTimeout } from '../retry.ts';
 import { reloadMongodbCertificate } from './mongodb.ts';
 import { reloadRedisCertificate } from './redis.ts';
 
@@ -16,14 +16,14 @@ const TIMEOUT_MS = 10_000;
  * received SIGHUP already.
  * @returns why it does not, or undefined
  */
-export function adoptCertificate(
+export function reloadCertificate(
   site: Installation,
   instance: Instance,
   pem: string,
 ): Promise<string | undefined> {
   const { part, host } = instance;
   const { fingerprint256 } = new X509Certificate(pem);
-  return tryFor(site, TIMEOUT_MS, async () => {
+  return tryUntilTimeout(site, TIMEOUT_MS, async () => {
     if (part === 'redis') await reloadRedisCertificate(site, host);
     if (part === 'mongodb') await reloadMongodbCertificate(site, host);
     if ((await readFingerprint(site, instance)) !== fingerprint256)
@@ -34,7 +34,7 @@ export function adoptCertificate(
 async function readFingerprint(site: Installation, instance: Instance): Promise<string> {
   const { part, host } = instance;
   const signal = AbortSignal.timeout(TIMEOUT_MS);
-  const socket = net.connect(portOf(site, instance), host);
+  const socket = net.connect(getInstancePort(site, instance), host);
   try {
     // NATS greets a client in plain text before the handshake.
     await once(socket, isNats(part) ? 'data' : 'connect', { signal });

@@ -6,15 +6,15 @@ import { getCACertificates } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Readiness } from '@colonnade/service-kit';
 import {
-  addressesOf,
+  filterReachable,
+  getInstanceName,
+  getInstancePort,
   type Installation,
   type Instance,
-  isRetiring,
-  nameOf,
-  portOf,
-  reachable,
+  isBootstrapTokenRetired,
+  listAddresses,
 } from '../installation.ts';
-import { messageOf } from '../text.ts';
+import { getErrorMessage } from '../text.ts';
 
 const TIMEOUT_MS = 15_000;
 const SIGN_IN_HINT = 'run "colonnade login", or "colonnade deploy login" while the issuer is down';
@@ -36,7 +36,10 @@ async function send(site: Installation, url: string, options: RequestOptions = {
     const [response] = (await once(request.on('error', () => {}).end(body), 'response')) as [IncomingMessage];
     return { status: response.statusCode ?? 0, body: await text(response) };
   } catch (error) {
-    throw new ColonnadeError('unavailable', `${new URL(url).host} does not answer: ${messageOf(error)}`);
+    throw new ColonnadeError(
+      'unavailable',
+      `${new URL(url).host} does not answer: ${getErrorMessage(error)}`,
+    );
   }
 }
 
@@ -54,13 +57,15 @@ export async function probeService(site: Installation, instance: Instance): Prom
             key: secrets.get(`proxy-${host}.key`),
           },
         )
-      : await send(site, `http://${host}:${portOf(site, instance)}/readyz`);
+      : await send(site, `http://${host}:${getInstancePort(site, instance)}/readyz`);
   if (status === 200) return 'ready';
-  throw new Error(body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${reasonsIn(body)}`);
+  throw new Error(
+    body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${describeReadinessFailures(body)}`,
+  );
 }
 
 /** Lists the failing checks in a response to `/readyz`. Quotes any other response, such as a proxy's error. */
-export function reasonsIn(body: string): string {
+export function describeReadinessFailures(body: string): string {
   const { checks = [] } = (body.startsWith('{') ? JSON.parse(body) : {}) as Partial<Readiness>;
   const reasons = checks.filter(({ ok }) => !ok).map(({ name, reason }) => `${name}: ${reason}`);
   return reasons.join('; ') || body.trim().slice(0, 300);
@@ -70,13 +75,13 @@ export function reasonsIn(body: string): string {
  * Fetches the Prometheus metrics of a service that has a separate metrics port.
  * @throws ColonnadeError `unavailable`
  */
-export async function readMetrics(site: Installation, instance: Instance): Promise<string> {
+export async function fetchMetrics(site: Installation, instance: Instance): Promise<string> {
   const { host } = instance;
-  const { status, body } = await send(site, `http://${host}:${portOf(site, instance)}/metrics`);
+  const { status, body } = await send(site, `http://${host}:${getInstancePort(site, instance)}/metrics`);
   if (status === 200) return body;
   throw new ColonnadeError(
     'unavailable',
-    `the metrics endpoint of ${nameOf(instance)} on ${host} returned ${status}`,
+    `the metrics endpoint of ${getInstanceName(instance)} on ${host} returned ${status}`,
   );
 }
 
@@ -87,10 +92,10 @@ export async function probeProxy(site: Installation, host: string): Promise<stri
 }
 
 /** Returns the API address of the first host to answer, so that no load balancer is needed. */
-export async function findApi(site: Installation): Promise<string> {
+export async function findApiUrl(site: Installation): Promise<string> {
   const controller = new AbortController();
   const signal = AbortSignal.any([controller.signal, AbortSignal.timeout(site.timeoutMs ?? TIMEOUT_MS)]);
-  const attempts = reachable(site, site.hosts).map(async (host) => {
+  const attempts = filterReachable(site, site.hosts).map(async (host) => {
     const url = `https://${host}:${site.ports.proxy}`;
     return { url, ...(await send(site, `${url}/healthz`, { signal })) };
   });
@@ -105,9 +110,9 @@ export async function findApi(site: Installation): Promise<string> {
 
 function getApiToken(site: Installation): string | null {
   if (site.apiToken !== undefined) return site.apiToken;
-  if (!isRetiring(site)) return site.secrets.adminToken();
+  if (!isBootstrapTokenRetired(site)) return site.secrets.adminToken();
   const credentials = site.operatorToken?.(site);
-  const siteUrls = [site.url, ...addressesOf(site, 'proxy').map((address) => `https://${address}`)];
+  const siteUrls = [site.url, ...listAddresses(site, 'proxy').map((address) => `https://${address}`)];
   // Never send a token that belongs to another installation.
   if (credentials && siteUrls.some((url) => new URL(url).origin === new URL(credentials.url).origin))
     return credentials.token;
@@ -132,17 +137,19 @@ export async function callApi<T>(site: Installation, url: string, requestBody?: 
   );
   if (!body.startsWith('{')) throw new ColonnadeError('unavailable', `${url} answers ${status}`);
   const response = JSON.parse(body);
-  if (status === 401 && isRetiring(site) && site.apiToken === undefined)
+  if (status === 401 && isBootstrapTokenRetired(site) && site.apiToken === undefined)
     throw new ColonnadeError(response.code, `your sign-in has expired: ${SIGN_IN_HINT}`);
   if (status >= 400) throw new ColonnadeError(response.code, response.detail);
   return response;
 }
 
 /** Fetches every page of an API list. */
-export async function listApi<T>(site: Installation, url: string, query = ''): Promise<T[]> {
+export async function fetchAllPages<T>(site: Installation, url: string, query = ''): Promise<T[]> {
   const { items, next_cursor: next } = await callApi<{ items: T[]; next_cursor: string | null }>(
     site,
     url + query,
   );
-  return next ? [...items, ...(await listApi<T>(site, url, `?cursor=${encodeURIComponent(next)}`))] : items;
+  return next
+    ? [...items, ...(await fetchAllPages<T>(site, url, `?cursor=${encodeURIComponent(next)}`))]
+    : items;
 }

@@ -1,8 +1,13 @@
-import { apiRole, type EstatePlace, mergerRole, parsePlace } from '@colonnade/estate-store';
+import {
+  buildApiRole,
+  buildMergerRole,
+  type EstateLocation,
+  parseEstateLocation,
+} from '@colonnade/estate-store';
 import { type Db, MongoClient } from 'mongodb';
-import { DATABASE, mongodbUrl } from '../config/mongodb.ts';
-import { outsidePlaceOf } from '../config/outside-mongodb.ts';
-import { addressesOf, hostsOf, type Installation, reachable } from '../installation.ts';
+import { buildMongodbUrl, DATABASE_NAME } from '../config/mongodb.ts';
+import { getExternalMongodbLocation } from '../config/outside-mongodb.ts';
+import { filterReachable, type Installation, listAddresses, listHosts } from '../installation.ts';
 
 const buildDirectUrl = (site: Installation, host: string) =>
   `mongodb://${host}:${site.ports.mongodb}/?directConnection=true`;
@@ -51,21 +56,21 @@ export async function reloadMongodbCertificate(site: Installation, host: string)
  * @throws Error if a member does not answer
  */
 export async function initiateReplicaSet(site: Installation): Promise<void> {
-  const hosts = reachable(site, hostsOf(site, 'mongodb'));
+  const hosts = filterReachable(site, listHosts(site, 'mongodb'));
   const responses = await Promise.all(hosts.map((host) => sendHello(site, host)));
   if (hosts[0] === undefined || responses.some(({ setName }) => setName)) return;
   await using client = connect(site, buildDirectUrl(site, hosts[0]), true);
-  const members = addressesOf(site, 'mongodb').map((host, _id) => ({ _id, host }));
+  const members = listAddresses(site, 'mongodb').map((host, _id) => ({ _id, host }));
   const settings = { electionTimeoutMillis: 4000, heartbeatIntervalMillis: 1000 };
-  await client.db('admin').command({ replSetInitiate: { _id: DATABASE, members, settings } });
+  await client.db('admin').command({ replSetInitiate: { _id: DATABASE_NAME, members, settings } });
 }
 
 /** Finds a host that is still in the replica set although a spare has replaced it in colonnade.yaml. */
 export async function findReplacedMember(
   site: Installation,
 ): Promise<{ lost: string; spare: string } | undefined> {
-  const hosts = hostsOf(site, 'mongodb');
-  const responses = await Promise.all(reachable(site, hosts).map((host) => sendHello(site, host)));
+  const hosts = listHosts(site, 'mongodb');
+  const responses = await Promise.all(filterReachable(site, hosts).map((host) => sendHello(site, host)));
   for (const response of responses) {
     const members = ((response.hosts ?? []) as string[]).map((member) => member.replace(/:\d+$/u, ''));
     const lost = members.find((host) => !hosts.includes(host));
@@ -78,11 +83,11 @@ export async function findReplacedMember(
 /**
  * Updates each member's address to match its position in colonnade.yaml. The new member syncs its data automatically.
  */
-export async function readdressMembers(site: Installation): Promise<void> {
-  await using client = connect(site, mongodbUrl(site), true);
+export async function updateMemberAddresses(site: Installation): Promise<void> {
+  await using client = connect(site, buildMongodbUrl(site), true);
   const admin = client.db('admin');
   const { config } = await admin.command({ replSetGetConfig: 1 });
-  const addresses = addressesOf(site, 'mongodb');
+  const addresses = listAddresses(site, 'mongodb');
   const members = config.members.map((member: { _id: number }) => ({
     ...member,
     host: addresses[member._id],
@@ -96,15 +101,18 @@ export async function readdressMembers(site: Installation): Promise<void> {
 /** Creates or updates the users: one with minimal privileges for each of the two services, and `admin` for backups. */
 export async function provisionMongodb(site: Installation): Promise<void> {
   if (site.description.mongodb !== undefined) return;
-  await using client = connect(site, mongodbUrl(site), true);
-  const db = client.db(DATABASE);
+  await using client = connect(site, buildMongodbUrl(site), true);
+  const db = client.db(DATABASE_NAME);
   const upsertUser = (user: string, role: string) =>
     upsert(db, 'User', user, {
       pwd: site.secrets.get(`mongodb-${user}`),
       roles: [role],
       mechanisms: ['SCRAM-SHA-256'],
     });
-  const roles = { 'pillar-api': apiRole(DATABASE), 'pillar-merger': mergerRole(DATABASE) };
+  const roles = {
+    'pillar-api': buildApiRole(DATABASE_NAME),
+    'pillar-merger': buildMergerRole(DATABASE_NAME),
+  };
   for (const [user, { createRole, ...permissions }] of Object.entries(roles)) {
     await upsert(db, 'Role', createRole, permissions);
     await upsertUser(user, createRole);
@@ -120,16 +128,17 @@ async function upsert(db: Db, kind: 'Role' | 'User', name: string, body: object)
 }
 
 /** The estate's location in MongoDB, with the owner's credentials. */
-export function mongodbEstate(site: Installation): EstatePlace {
+export function getMongodbEstateLocation(site: Installation): EstateLocation {
   // Unlike a request, a backup or a restore can wait for an election or a busy server.
   const timeouts = { selectTimeoutMs: 30_000 };
-  if (site.description.mongodb !== undefined) return { ...outsidePlaceOf(site, 'admin'), ...timeouts };
+  if (site.description.mongodb !== undefined)
+    return { ...getExternalMongodbLocation(site, 'admin'), ...timeouts };
   const login = {
     ...timeouts,
     user: 'admin',
     password: site.secrets.get('mongodb-admin'),
-    authDatabase: DATABASE,
+    authDatabase: DATABASE_NAME,
     tls: { caFile: site.secrets.path('ca.crt') },
   };
-  return { ...parsePlace(mongodbUrl(site)), ...login };
+  return { ...parseEstateLocation(buildMongodbUrl(site)), ...login };
 }

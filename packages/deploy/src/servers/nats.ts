@@ -2,33 +2,33 @@ import {
   connectBus,
   connectInspector,
   exchangeUser,
+  findNatsVersionProblem,
   INBOX_PREFIX,
-  judgeVersion,
   withIdentityCheck,
 } from '@colonnade/bus';
-import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity, RESTART_NATS_ADVICE } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
-import { LAST_BACKUP } from '../backup/manifest.ts';
-import { DEFAULT_EVENTS_MIB, PEERS_USER, REMOVE_PEER } from '../config/nats.ts';
+import { LAST_BACKUP_FILE } from '../backup/manifest.ts';
+import { DEFAULT_EVENTS_MIB, PEERS_USER, REMOVE_PEER_SUBJECT } from '../config/nats.ts';
 import {
-  hostsOf,
+  filterReachable,
+  getMinReplicas,
   type Installation,
-  instancesOf,
-  minimumOf,
-  reachable,
-  workloadsOf,
+  listHosts,
+  listInstances,
+  listWorkloads,
 } from '../installation.ts';
 import { type NatsPart, SERVICES } from '../parts.ts';
-import { listUnseenCertificates } from '../unseen-certificates.ts';
+import { listUnmonitoredCertificates } from '../unseen-certificates.ts';
 
 /** A silent bus logger, for commands that report errors themselves. */
-export const QUIET = { info() {}, warn() {}, error() {} };
+export const SILENT_LOGGER = { info() {}, warn() {}, error() {} };
 
 /** Never returns an empty list, because the client would then connect to localhost. */
 function listServerUrls(site: Installation, part: NatsPart): string[] {
-  const hosts = hostsOf(site, part);
-  const reachableHosts = reachable(site, hosts);
+  const hosts = listHosts(site, part);
+  const reachableHosts = filterReachable(site, hosts);
   return (reachableHosts.length > 0 ? reachableHosts : hosts).map(
     (host) => `tls://${host}:${site.ports[part]}`,
   );
@@ -50,7 +50,7 @@ export async function withNats<T>(
     servers: host === undefined ? listServerUrls(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
-    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, QUIET),
+    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
     timeout: site.timeoutMs ?? 5000,
     reconnect: false,
   });
@@ -76,8 +76,8 @@ function listStreams({ timeoutMs: timeout = 5000 }: Installation) {
 }
 
 /** The hosts that have a current copy of a stream. */
-export function copiesOf(site: Installation, { cluster, config }: StreamInfo): readonly string[] {
-  if (!site.isCluster) return hostsOf(site, config.name.startsWith(INBOX_PREFIX) ? 'exchange' : 'nats');
+export function listCurrentReplicas(site: Installation, { cluster, config }: StreamInfo): readonly string[] {
+  if (!site.isCluster) return listHosts(site, config.name.startsWith(INBOX_PREFIX) ? 'exchange' : 'nats');
   const followers = (cluster?.replicas ?? []).filter(({ current, offline }) => current && !offline);
   return cluster?.leader ? [cluster.leader, ...followers.map(({ name }) => name)] : [];
 }
@@ -85,7 +85,7 @@ export function copiesOf(site: Installation, { cluster, config }: StreamInfo): r
 /** @throws Error unless this server has a current copy of every stream */
 export async function probeNats(site: Installation, part: NatsPart, host: string): Promise<string> {
   const streams = await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), host);
-  const laggingStreams = streams.filter((stream) => !copiesOf(site, stream).includes(host));
+  const laggingStreams = streams.filter((stream) => !listCurrentReplicas(site, stream).includes(host));
   if (laggingStreams.length > 0)
     throw new Error(`no current copy of ${laggingStreams.map(({ config }) => config.name).join(', ')}`);
   return `${streams.length} streams`;
@@ -118,12 +118,12 @@ export async function removePeer(
     servers: `${spare}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(seed),
     inboxPrefix: `_INBOX.${user}`,
-    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, QUIET),
+    tls: withIdentityCheck({ ca: site.secrets.get('ca.crt') }, SILENT_LOGGER),
     timeout: 5000,
     reconnect: false,
   });
   const reply = await nats
-    .request(REMOVE_PEER, JSON.stringify({ peer: lost }), { timeout: 10_000 })
+    .request(REMOVE_PEER_SUBJECT, JSON.stringify({ peer: lost }), { timeout: 10_000 })
     .finally(() => nats.close());
   const { error } = reply.json<{ error?: { err_code: number; description: string } }>();
   if (error && error.err_code !== NOT_A_MEMBER) throw new Error(error.description);
@@ -137,35 +137,35 @@ export async function listRunningProcesses(site: Installation): Promise<{ name: 
 /** @throws Error if this server is too old for a cluster */
 export async function checkNatsVersion(site: Installation, part: NatsPart, host: string): Promise<string> {
   const read = async ({ info }: NatsConnection) => info?.version ?? '';
-  return judgeNatsVersion(
+  return requireSupportedNatsVersion(
     await withNats(site, part === 'nats' ? 'operator' : part, read, host),
     site.isCluster,
   );
 }
 
 /** @returns the version @throws Error if it is too old for a cluster */
-export function judgeNatsVersion(version: string, isCluster: boolean): string {
-  const problem = isCluster ? judgeVersion(version, true) : undefined;
+export function requireSupportedNatsVersion(version: string, isCluster: boolean): string {
+  const problem = isCluster ? findNatsVersionProblem(version, true) : undefined;
   if (problem === undefined) return version;
   throw new Error(problem);
 }
 
 /** @throws Error if a stream is not acknowledging a service's messages */
-export async function checkStoring(site: Installation): Promise<string> {
+export async function checkNatsStorage(site: Installation): Promise<string> {
   await using inspector = await connectInspector({
     ...buildConnectionOptions(site, 'operator'),
     limitMs: site.timeoutMs ?? 5000,
   });
   const { unstored } = await inspector.storage();
   if (unstored.length === 0) return 'no service is stuck waiting for a stream';
-  throw new Error(`NATS stores nothing in ${unstored.join(', ')}. ${RESTART_NATS}`);
+  throw new Error(`NATS stores nothing in ${unstored.join(', ')}. ${RESTART_NATS_ADVICE}`);
 }
 
 /**
  * Records the time of a backup for `colonnade health`.
  * @throws Error if NATS does not answer
  */
-export async function noteBackup(site: Installation, timestamp: string): Promise<void> {
+export async function recordBackupTime(site: Installation, timestamp: string): Promise<void> {
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
   await bus.writeDeployNotes({ backupAt: timestamp });
 }
@@ -177,7 +177,7 @@ function buildConnectionOptions(site: Installation, user: 'operator' | 'provisio
     nkeySeed: secrets.nkey(user).seed,
     name: 'deploy',
     caFile: secrets.path('ca.crt'),
-    logger: QUIET,
+    logger: SILENT_LOGGER,
   };
 }
 
@@ -189,7 +189,7 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
   const { streams, settings } = site.description;
   await using bus = await connectBus({ ...buildConnectionOptions(site, 'provisioner'), user: 'provisioner' });
   const plan = await bus.planStreams({
-    replicas: hostsOf(site, 'nats').length,
+    replicas: listHosts(site, 'nats').length,
     maxAuditBytes: streams.audit_mib * 2 ** 20,
     maxEventsBytes: (streams.events_mib ?? DEFAULT_EVENTS_MIB) * 2 ** 20,
     maxServiceEventsBytes: streams.service_events_mib && streams.service_events_mib * 2 ** 20,
@@ -212,22 +212,22 @@ export async function provisionStreams(site: Installation, canRemove: boolean): 
   }
   await plan.apply();
   await bus.writeDeployNotes({
-    backupAt: site.secrets.find(LAST_BACKUP) || undefined,
-    certificates: listUnseenCertificates(site),
+    backupAt: site.secrets.find(LAST_BACKUP_FILE) || undefined,
+    certificates: listUnmonitoredCertificates(site),
     // Kubernetes schedules and replaces pods itself, so there is no placement to record.
     placement: site.description.kubernetes
       ? []
-      : instancesOf(site, SERVICES).map(({ part, host }) => ({ service: part, host })),
+      : listInstances(site, SERVICES).map(({ part, host }) => ({ service: part, host })),
     minimums: site.description.kubernetes
       ? Object.fromEntries(
           SERVICES.map((service) => [
             service,
-            workloadsOf(site, [service]).reduce((sum, name) => sum + minimumOf(site, name), 0),
+            listWorkloads(site, [service]).reduce((sum, name) => sum + getMinReplicas(site, name), 0),
           ]),
         )
       : {},
-    servers: hostsOf(site, 'nats'),
+    servers: listHosts(site, 'nats'),
   });
   if (plan.changes.length > 0)
-    site.say(`NATS: ${quantity(plan.changes.length, 'change')} to streams and readers`);
+    site.say(`NATS: ${formatQuantity(plan.changes.length, 'change')} to streams and readers`);
 }

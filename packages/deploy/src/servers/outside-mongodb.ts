@@ -1,25 +1,25 @@
 // Checks a replica set that the operator runs. `deploy` never creates users there, because managed services often forbid it.
 import { ColonnadeError } from '@colonnade/contracts';
 import {
-  apiRole,
+  buildApiRole,
+  buildMergerRole,
   inspectMongo,
   type MongoInspection,
-  mergerRole,
   type RoleCommand,
 } from '@colonnade/estate-store';
 import {
-  ACCOUNTS,
-  type Account,
-  isOutsidePassword,
-  OUTSIDE_CA,
-  outsidePlaceOf,
-  outsideUserOf,
+  EXTERNAL_MONGODB_CA_FILE,
+  getExternalMongodbLocation,
+  getExternalUsername,
+  isExternalMongodbPassword,
+  MONGODB_ACCOUNTS,
+  type MongodbAccount,
 } from '../config/outside-mongodb.ts';
-import type { Installed } from '../hosts/installed.ts';
+import type { InstalledInstance } from '../hosts/installed.ts';
 import type { Installation } from '../installation.ts';
-import { type Finding, runCheck } from '../look.ts';
+import { type DoctorFinding, runCheck } from '../look.ts';
 import { parseMongoUrl } from '../mongodb-url.ts';
-import { messageOf, quote } from '../text.ts';
+import { getErrorMessage, shellQuote } from '../text.ts';
 
 const TIMEOUT_MS = 10_000;
 
@@ -40,9 +40,9 @@ function findUrlOption({ description }: Installation, name: string): string | un
 }
 
 /** Backups and restores touch the same collections as pillar-api, but a restore also deletes from all of them. */
-function buildRole(account: Account, database: string): RoleCommand {
-  if (account === 'pillar-merger') return mergerRole(database);
-  const role = apiRole(database);
+function buildRole(account: MongodbAccount, database: string): RoleCommand {
+  if (account === 'pillar-merger') return buildMergerRole(database);
+  const role = buildApiRole(database);
   if (account === 'pillar-api') return role;
   const actions = ['find', 'insert', 'update', 'remove', 'createCollection', 'createIndex', 'listIndexes'];
   const resource = { db: database, collection: '' };
@@ -50,14 +50,18 @@ function buildRole(account: Account, database: string): RoleCommand {
 }
 
 /** Returns the commands that create or update an account's role, and then create its user or grant the role. */
-function buildSetupCommands(site: Installation, account: Account, inspection?: MongoInspection): string[] {
+function buildSetupCommands(
+  site: Installation,
+  account: MongodbAccount,
+  inspection?: MongoInspection,
+): string[] {
   const db = getDatabaseName(site);
   const { createRole: role, ...permissions } = buildRole(account, db);
   const formatCommand = (database: string, command: object) =>
     `db.getSiblingDB(${JSON.stringify(database)}).runCommand(${JSON.stringify(command)})`;
   if (account !== 'admin' && inspection?.roles.includes(`${db}.${role}`))
     return [formatCommand(db, { updateRole: role, ...permissions })];
-  const [user, roles] = [outsideUserOf(account), [{ role, db }]];
+  const [user, roles] = [getExternalUsername(account), [{ role, db }]];
   const source = findUrlOption(site, 'authsource') ?? 'admin';
   return [
     ...(account === 'admin' ? [] : [formatCommand(db, { createRole: role, ...permissions })]),
@@ -72,25 +76,25 @@ function buildSetupCommands(site: Installation, account: Account, inspection?: M
 
 function inspect(
   site: Installation,
-  account: Account,
+  account: MongodbAccount,
   onWarning?: Warn,
 ): Promise<MongoInspection | undefined> {
   const location = {
-    ...outsidePlaceOf(site, account),
+    ...getExternalMongodbLocation(site, account),
     selectTimeoutMs: site.timeoutMs ?? TIMEOUT_MS,
     onWarning,
   };
   return inspectMongo(location, buildRole(account, location.database)).catch((error) => {
-    const cause = error instanceof Error && error.cause ? ` (${messageOf(error.cause)})` : '';
+    const cause = error instanceof Error && error.cause ? ` (${getErrorMessage(error.cause)})` : '';
     throw new ColonnadeError(
       error instanceof ColonnadeError ? error.code : 'unavailable',
-      `mongodb: ${messageOf(error)}${cause}. Check the URL, and ${site.secrets.path(OUTSIDE_CA)} if the replica set has its own CA`,
+      `mongodb: ${getErrorMessage(error)}${cause}. Check the URL, and ${site.secrets.path(EXTERNAL_MONGODB_CA_FILE)} if the replica set has its own CA`,
     );
   });
 }
 
-function buildMissingPasswordProblem(site: Installation, account: Account): AccountProblem {
-  const text = `put the password of ${outsideUserOf(account)} in ${site.secrets.path(`mongodb-${account}`)}`;
+function buildMissingPasswordProblem(site: Installation, account: MongodbAccount): AccountProblem {
+  const text = `put the password of ${getExternalUsername(account)} in ${site.secrets.path(`mongodb-${account}`)}`;
   return { text, commands: buildSetupCommands(site, account) };
 }
 
@@ -98,18 +102,18 @@ function buildMissingPasswordProblem(site: Installation, account: Account): Acco
  * Checks the passwords' files without contacting MongoDB, which only the pods may be able to reach.
  * @throws ColonnadeError `misconfigured` with the commands that create the users
  */
-export function requireOutsidePasswords(site: Installation): void {
+export function requireExternalMongodbPasswords(site: Installation): void {
   if (site.description.mongodb === undefined) return;
-  const missing = ACCOUNTS.filter((account) => !site.secrets.has(`mongodb-${account}`));
+  const missing = MONGODB_ACCOUNTS.filter((account) => !site.secrets.has(`mongodb-${account}`));
   assertNoProblems(missing.map((account) => buildMissingPasswordProblem(site, account)));
 }
 
 async function findProblems(
   site: Installation,
-  account: Account,
+  account: MongodbAccount,
   onWarning?: Warn,
 ): Promise<AccountProblem[]> {
-  const [user, file] = [outsideUserOf(account), `mongodb-${account}`];
+  const [user, file] = [getExternalUsername(account), `mongodb-${account}`];
   const toProblems = (text: string, inspection?: MongoInspection) => [
     { text, commands: buildSetupCommands(site, account, inspection) },
   ];
@@ -123,20 +127,20 @@ async function findProblems(
 }
 
 const findAllProblems = async (site: Installation, onWarning?: Warn) =>
-  (await Promise.all(ACCOUNTS.map((account) => findProblems(site, account, onWarning)))).flat();
+  (await Promise.all(MONGODB_ACCOUNTS.map((account) => findProblems(site, account, onWarning)))).flat();
 
 /**
  * Logs in as each user, and checks its privileges.
  * @throws ColonnadeError `misconfigured` with the commands that create the missing roles and users; `unavailable`
  */
-export async function checkOutsideUsers(site: Installation): Promise<void> {
+export async function requireExternalMongodbUsers(site: Installation): Promise<void> {
   if (site.description.mongodb === undefined) return;
   const tls = findUrlOption(site, 'tls') ?? findUrlOption(site, 'ssl');
   const isEncrypted =
     tls === undefined ? site.description.mongodb.startsWith('mongodb+srv:') : tls === 'true';
-  if (!isEncrypted && !site.secrets.has(OUTSIDE_CA))
+  if (!isEncrypted && !site.secrets.has(EXTERNAL_MONGODB_CA_FILE))
     site.say(
-      `warning: connections to MongoDB are not encrypted. Add tls=true to its URL, or add secrets/${OUTSIDE_CA}`,
+      `warning: connections to MongoDB are not encrypted. Add tls=true to its URL, or add secrets/${EXTERNAL_MONGODB_CA_FILE}`,
     );
   const warnings = new Set<string>();
   const problems = await findAllProblems(site, (warning) => warnings.add(warning));
@@ -152,7 +156,7 @@ function assertNoProblems(problems: readonly AccountProblem[]): void {
   );
 }
 
-export async function examineOutsideMongodb(site: Installation): Promise<Finding[]> {
+export async function checkExternalMongodb(site: Installation): Promise<DoctorFinding[]> {
   if (site.description.mongodb === undefined) return [];
   const finding = await runCheck('mongodb', async () => {
     const problems = (await findAllProblems(site)).map(({ text }) => text);
@@ -176,14 +180,14 @@ async function hasEstate(site: Installation): Promise<boolean> {
  * Keeps `apply` from pairing the hosts' keys with the wrong data, or regenerating a password that MongoDB still has.
  * @throws ColonnadeError `misconfigured`
  */
-export async function checkOutsideEstate(
+export async function checkExternalEstate(
   site: Installation,
-  installed: readonly Installed[],
+  installed: readonly InstalledInstance[],
   renewed: readonly string[],
 ): Promise<void> {
   const url = site.description.mongodb;
   if (url === undefined) return;
-  const password = renewed.find((name) => isOutsidePassword(site, name));
+  const password = renewed.find((name) => isExternalMongodbPassword(site, name));
   if (password !== undefined)
     throw createRefusal(
       `--renew cannot replace ${password}. Change the password in MongoDB and in that file, then apply`,
@@ -193,7 +197,7 @@ export async function checkOutsideEstate(
       `the database ${getDatabaseName(site)} already has an estate, but the hosts have no keys for it. Name an empty database, and restore a backup if you need the data`,
     );
   const isMoved = installed.some(
-    ({ part, files }) => part === 'pillar-api' && !files.start?.includes(`STORE_URL=${quote(url)}`),
+    ({ part, files }) => part === 'pillar-api' && !files.start?.includes(`STORE_URL=${shellQuote(url)}`),
   );
   if (isMoved && !(await hasEstate(site)))
     throw createRefusal(

@@ -17,7 +17,7 @@ const PROBES = {
  * @returns its state
  * @throws Error describing the problem
  */
-export function probe(site: Installation, instance: Instance): Promise<string> {
+export function probeInstance(site: Installation, instance: Instance): Promise<string> {
   const { part, host } = instance;
   if (isNats(part)) return probeNats(site, part, host);
   return isService(part) ? probeService(site, instance) : PROBES[part](site, host);

@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
-import { BRIDGE, redisUsers, SENTINEL_CLIENTS } from '../config/redis.ts';
-import { hostsOf, type Installation, reachable } from '../installation.ts';
-import { configDir } from '../parts.ts';
-import { tryFor } from '../retry.ts';
+import { BRIDGE_NAME, buildRedisAclLines, SENTINEL_CLIENT_ACL } from '../config/redis.ts';
+import { filterReachable, type Installation, listHosts } from '../installation.ts';
+import { getConfigDir } from '../parts.ts';
+import { tryUntilTimeout } from '../retry.ts';
 
 const FAILOVER_TIMEOUT_MS = 15_000;
 
@@ -17,7 +17,7 @@ async function connect(site: Installation, part: keyof typeof LOGINS, host: stri
   const redis = new Redis(site.ports[part], host, {
     username,
     password: secrets.get(secret),
-    tls: { ca: secrets.get('ca.crt'), servername: BRIDGE },
+    tls: { ca: secrets.get('ca.crt'), servername: BRIDGE_NAME },
     protocol: 2,
     lazyConnect: true,
     enableReadyCheck: false,
@@ -44,14 +44,14 @@ export async function probeRedis(site: Installation, host: string): Promise<stri
 /** @throws Error unless this Sentinel can reach enough other Sentinels for a failover */
 export async function probeSentinel(site: Installation, host: string): Promise<string> {
   using sentinel = await connect(site, 'sentinel', host);
-  await sentinel.call('SENTINEL', 'CKQUORUM', BRIDGE);
+  await sentinel.call('SENTINEL', 'CKQUORUM', BRIDGE_NAME);
   return 'has a quorum';
 }
 
 /** Makes a server read its certificate's files again. */
 export async function reloadRedisCertificate(site: Installation, host: string): Promise<void> {
   using redis = await connect(site, 'redis', host);
-  await redis.call('CONFIG', 'SET', 'tls-cert-file', `${configDir('redis')}/tls.crt`);
+  await redis.call('CONFIG', 'SET', 'tls-cert-file', `${getConfigDir('redis')}/tls.crt`);
 }
 
 /**
@@ -59,7 +59,7 @@ export async function reloadRedisCertificate(site: Installation, host: string): 
  * wait for the restart, and the server would come back empty and erase its replicas. Only warns on failure.
  */
 export async function demoteRedis(site: Installation, host: string): Promise<void> {
-  const failure = await tryFor(site, FAILOVER_TIMEOUT_MS, () => failOver(site, host));
+  const failure = await tryUntilTimeout(site, FAILOVER_TIMEOUT_MS, () => failOver(site, host));
   if (failure !== undefined)
     site.say(`warning: redis on ${host} restarts while it may be the primary (${failure})`);
 }
@@ -69,19 +69,19 @@ async function failOver(site: Installation, host: string): Promise<void> {
   if (((await redis.call('ROLE')) as string[])[0] !== 'master') return;
   using stack = new DisposableStack();
   const sentinels: Redis[] = [];
-  for (const sentinelHost of reachable(site, hostsOf(site, 'sentinel')))
+  for (const sentinelHost of filterReachable(site, listHosts(site, 'sentinel')))
     sentinels.push(stack.use(await connect(site, 'sentinel', sentinelHost)));
   const fetchPrimary = async (sentinel: Redis) =>
-    (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', BRIDGE)) as [string, string];
+    (await sentinel.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', BRIDGE_NAME)) as [string, string];
   const [first] = sentinels as [Redis];
-  if ((await fetchPrimary(first))[0] === host) await first.call('SENTINEL', 'FAILOVER', BRIDGE);
+  if ((await fetchPrimary(first))[0] === host) await first.call('SENTINEL', 'FAILOVER', BRIDGE_NAME);
   // Until the clients move, a master that connects to the new primary finds no merger there, so poll quickly.
   const followNewPrimary = async () => {
     const primaries = await Promise.all(sentinels.map(fetchPrimary));
     if (primaries.some(([primary]) => primary === host)) throw new Error('a Sentinel still names it');
     await redis.call('REPLICAOF', ...(await fetchPrimary(first)));
   };
-  const failure = await tryFor(site, FAILOVER_TIMEOUT_MS, followNewPrimary, 25);
+  const failure = await tryUntilTimeout(site, FAILOVER_TIMEOUT_MS, followNewPrimary, 25);
   if (failure !== undefined) throw new Error(failure);
   await redis.call('CLIENT', 'KILL', 'TYPE', 'normal');
   await redis.call('CONFIG', 'REWRITE');
@@ -95,8 +95,8 @@ export async function listRedisUsers(site: Installation, host: string): Promise<
 
 /** Syncs the users of every running Redis with users.acl. Avoids ACL LOAD, which would disconnect all clients. */
 export async function provisionRedis(site: Installation): Promise<void> {
-  const users = redisUsers(site).map((line) => line.split(' ').slice(1));
-  for (const host of reachable(site, hostsOf(site, 'redis'))) {
+  const users = buildRedisAclLines(site).map((line) => line.split(' ').slice(1));
+  for (const host of filterReachable(site, listHosts(site, 'redis'))) {
     using redis = await connect(site, 'redis', host);
     for (const args of users) await redis.call('ACL', 'SETUSER', ...args);
     const staleUsers = (await listRedisUsers(site, host)).filter(
@@ -110,8 +110,8 @@ export async function provisionRedis(site: Installation): Promise<void> {
 
 /** Updates the permissions of every running Sentinel's clients, so that a change needs no restart. */
 export async function provisionSentinels(site: Installation): Promise<void> {
-  for (const host of reachable(site, hostsOf(site, 'sentinel'))) {
+  for (const host of filterReachable(site, listHosts(site, 'sentinel'))) {
     using sentinel = await connect(site, 'sentinel', host);
-    await sentinel.call('ACL', 'SETUSER', ...SENTINEL_CLIENTS.split(' '));
+    await sentinel.call('ACL', 'SETUSER', ...SENTINEL_CLIENT_ACL.split(' '));
   }
 }

@@ -1,7 +1,7 @@
-import type { Installed } from '../hosts/installed.ts';
-import { hostsOf, type Installation } from '../installation.ts';
+import type { InstalledInstance } from '../hosts/installed.ts';
+import { type Installation, listHosts } from '../installation.ts';
 import { retry } from '../retry.ts';
-import { findReplacedMember, readdressMembers } from './mongodb.ts';
+import { findReplacedMember, updateMemberAddresses } from './mongodb.ts';
 import { removePeer } from './nats.ts';
 
 /**
@@ -9,7 +9,10 @@ import { removePeer } from './nats.ts';
  * running. MongoDB comes last, because its member list tells the next run that an interrupted replacement is
  * unfinished. Redis needs no step, because the spare's Sentinel learns the primary from the others.
  */
-export async function admitSpare(site: Installation, installed: readonly Installed[]): Promise<void> {
+export async function addSpareHost(
+  site: Installation,
+  installed: readonly InstalledInstance[],
+): Promise<void> {
   const hasOwnMongodb = site.description.mongodb === undefined;
   const replaced = hasOwnMongodb
     ? await retry(site, 'MongoDB', () => findReplacedMember(site))
@@ -17,10 +20,10 @@ export async function admitSpare(site: Installation, installed: readonly Install
   if (replaced === undefined) return;
   const { lost, spare } = replaced;
   for (const part of ['nats', 'exchange'] as const) {
-    if (hostsOf(site, part).length > 0)
+    if (listHosts(site, part).length > 0)
       await retry(site, `${part} on ${spare}`, () => removePeer(site, part, lost, spare));
   }
-  if (hasOwnMongodb) await retry(site, 'MongoDB', () => readdressMembers(site));
+  if (hasOwnMongodb) await retry(site, 'MongoDB', () => updateMemberAddresses(site));
   site.say(`${spare}: takes the place of ${lost}, and is copying the data`);
 }
 
@@ -30,9 +33,9 @@ export async function admitSpare(site: Installation, installed: readonly Install
  */
 export function findReplacedRoute(
   site: Installation,
-  installed: readonly Installed[],
+  installed: readonly InstalledInstance[],
 ): { lost: string; spare: string } | undefined {
-  const hosts = hostsOf(site, 'nats');
+  const hosts = listHosts(site, 'nats');
   for (const { host, files } of installed.filter(({ part }) => part === 'nats')) {
     const members = [host, ...(files['nats.conf']?.match(/(?<=nats-route:[^@"]+@)[^:]+/gu) ?? [])];
     const lost = members.find((member) => !hosts.includes(member));

@@ -7,25 +7,26 @@ import { ColonnadeError } from '@colonnade/contracts';
 import {
   compileNatsServer,
   findOnPath,
-  installerEnv,
+  getInstallerEnv,
+  getToolsCacheDir,
   installOnce,
-  type Report,
+  type ReportProgress,
   runCommand,
-  toolsCache,
 } from '@colonnade/embedded/servers';
-import { type Architecture, folderOf, nodePackageOf, type Pin } from './pins.ts';
+import { type Architecture, getNodePackage, getProgramFolder, type PinnedProgram } from './pins.ts';
 
 const BUILDERS = {
   node: { tool: 'npm', doing: 'downloading', build: downloadNode },
   'nats-server': { tool: 'go', doing: 'compiling', build: compileNats },
 };
 
-const getCacheDir = ({ arch }: Pin) => path.join(toolsCache(process.env), `runtime-linux-${arch}`);
+const getCacheDir = ({ arch }: PinnedProgram) =>
+  path.join(getToolsCacheDir(process.env), `runtime-linux-${arch}`);
 
 /** Lists the tools that this machine lacks to build the programs that are not in its cache yet. */
-export function missingTools(pins: readonly Pin[]): string[] {
+export function listMissingBuildTools(pins: readonly PinnedProgram[]): string[] {
   return pins
-    .filter((pin) => !existsSync(path.join(getCacheDir(pin), folderOf(pin))))
+    .filter((pin) => !existsSync(path.join(getCacheDir(pin), getProgramFolder(pin))))
     .map(({ name }) => BUILDERS[name].tool)
     .filter((tool) => findOnPath(tool, process.env).length === 0);
 }
@@ -34,24 +35,28 @@ export function missingTools(pins: readonly Pin[]): string[] {
  * Writes an archive with a folder for each program. Each program is downloaded or compiled only once.
  * @throws ColonnadeError `unavailable`, including when a download does not match its checksum
  */
-export async function packRuntime(archive: string, pins: readonly Pin[], report: Report): Promise<void> {
+export async function packRuntime(
+  archive: string,
+  pins: readonly PinnedProgram[],
+  report: ReportProgress,
+): Promise<void> {
   for (const pin of pins) {
     const { doing, build } = BUILDERS[pin.name];
-    await installOnce(path.join(getCacheDir(pin), folderOf(pin)), async (partial) => {
-      report(`${doing} ${folderOf(pin)} for ${pin.arch} (only once; this can take a few minutes)`);
-      await build(partial, pin.arch, installerEnv(process.env));
+    await installOnce(path.join(getCacheDir(pin), getProgramFolder(pin)), async (partial) => {
+      report(`${doing} ${getProgramFolder(pin)} for ${pin.arch} (only once; this can take a few minutes)`);
+      await build(partial, pin.arch, getInstallerEnv(process.env));
       // Each part runs under its own account, so make the files readable regardless of the local umask.
       await runCommand('chmod', ['-R', 'a+rX,u+w,go-w', partial]);
     });
   }
-  const folders = pins.flatMap((pin) => ['-C', getCacheDir(pin), folderOf(pin)]);
+  const folders = pins.flatMap((pin) => ['-C', getCacheDir(pin), getProgramFolder(pin)]);
   await runCommand('tar', ['-czf', `${archive}.partial`, ...folders]);
   await rename(`${archive}.partial`, archive);
 }
 
 /** Uses `npm pack`, because `npm install` refuses a package for another platform. */
 async function downloadNode(dir: string, arch: Architecture, env: NodeJS.ProcessEnv): Promise<void> {
-  const { name, version, integrity } = nodePackageOf(arch);
+  const { name, version, integrity } = getNodePackage(arch);
   const file = path.join(dir, `${name}-${version}.tgz`);
   const flags = ['--ignore-scripts', '--loglevel=error', '--pack-destination', dir];
   await runCommand('npm', ['pack', `${name}@${version}`, ...flags], { cwd: dir, env });

@@ -1,11 +1,11 @@
 import type { Installation } from '../installation.ts';
-import { folderOf, RUNTIME_ROOT, type ShippedName } from './pins.ts';
+import { getProgramFolder, RUNTIME_ROOT, type ShippedProgramName } from './pins.ts';
 
 /**
  * Returns a shell line that puts our copy of a program first on the PATH, where hooks and root key recipes find it too.
  * The line is empty if the host uses its own copy.
  */
-export function pathLineOf(site: Installation, host: string, name: ShippedName): string {
+export function renderPathExport(site: Installation, host: string, name: ShippedProgramName): string {
   const pin = site.facts.get(host)?.shipped?.find((candidate) => candidate.name === name);
-  return pin === undefined ? '' : `export PATH=${RUNTIME_ROOT}/${folderOf(pin)}/bin:"$PATH"\n`;
+  return pin === undefined ? '' : `export PATH=${RUNTIME_ROOT}/${getProgramFolder(pin)}/bin:"$PATH"\n`;
 }

@@ -2,27 +2,27 @@
 import { NATS_MODULE } from '@colonnade/embedded/servers';
 import { NODE_PACKAGES, type NodePackage } from '../../../../scripts/bootstrap/node-packages.mjs';
 
-export const SHIPPED = ['node', 'nats-server'] as const;
+export const SHIPPED_PROGRAMS = ['node', 'nats-server'] as const;
 export const ARCHITECTURES = ['x64', 'arm64'] as const;
 export const RUNTIME_ROOT = '/opt/colonnade/runtime';
 
-export type ShippedName = (typeof SHIPPED)[number];
+export type ShippedProgramName = (typeof SHIPPED_PROGRAMS)[number];
 export type Architecture = (typeof ARCHITECTURES)[number];
-export type Pin = { name: ShippedName; arch: Architecture };
+export type PinnedProgram = { name: ShippedProgramName; arch: Architecture };
 
 const ARCHITECTURE_BY_MACHINE: Readonly<Record<string, Architecture>> = { x86_64: 'x64', aarch64: 'arm64' };
 
 /** @param machine the output of `uname -m` */
-export const architectureOf = (machine: string): Architecture | undefined => ARCHITECTURE_BY_MACHINE[machine];
+export const toArchitecture = (machine: string): Architecture | undefined => ARCHITECTURE_BY_MACHINE[machine];
 
-export const nodePackageOf = (arch: Architecture): NodePackage =>
+export const getNodePackage = (arch: Architecture): NodePackage =>
   NODE_PACKAGES[`linux-${arch}`] as NodePackage;
 
-export const versionOf = ({ name, arch }: Pin): string =>
-  name === 'node' ? nodePackageOf(arch).version : NATS_MODULE.version;
+export const getPinnedVersion = ({ name, arch }: PinnedProgram): string =>
+  name === 'node' ? getNodePackage(arch).version : NATS_MODULE.version;
 
 /** The name of a program's folder, both in an archive and in `RUNTIME_ROOT`. */
-export const folderOf = (pin: Pin): string => `${pin.name}-${versionOf(pin)}`;
+export const getProgramFolder = (pin: PinnedProgram): string => `${pin.name}-${getPinnedVersion(pin)}`;
 
-export const archiveNameOf = (version: string, arch: Architecture): string =>
+export const getRuntimeArchiveName = (version: string, arch: Architecture): string =>
   `colonnade-runtime-${version}-linux-${arch}.tar.gz`;

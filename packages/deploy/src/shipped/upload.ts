@@ -2,30 +2,39 @@
 import { createReadStream, existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { checkedHashOf, isListed } from '../checksums.ts';
-import { launcherScript, type Release } from '../hosts/release.ts';
-import { runOn } from '../hosts/shell.ts';
+import { hasChecksum, hashAndVerify } from '../checksums.ts';
+import { buildLauncherScript, type Release } from '../hosts/release.ts';
+import { runOnHost } from '../hosts/shell.ts';
 import type { Installation } from '../installation.ts';
-import { scratch } from '../scratch.ts';
-import { messageOf } from '../text.ts';
-import { missingTools, packRuntime } from './build.ts';
-import { type Architecture, archiveNameOf, folderOf, type Pin, RUNTIME_ROOT } from './pins.ts';
+import { createTempDir } from '../scratch.ts';
+import { getErrorMessage } from '../text.ts';
+import { listMissingBuildTools, packRuntime } from './build.ts';
+import {
+  type Architecture,
+  getProgramFolder,
+  getRuntimeArchiveName,
+  type PinnedProgram,
+  RUNTIME_ROOT,
+} from './pins.ts';
 
-export type Upload = Pin & { host: string };
+export type ProgramUpload = PinnedProgram & { host: string };
 
 /** Lists the programs that the hosts will use but do not have yet. */
-export const pendingUploads = ({ facts, hosts }: Installation): Upload[] =>
+export const listPendingUploads = ({ facts, hosts }: Installation): ProgramUpload[] =>
   hosts.flatMap((host) =>
     (facts.get(host)?.shipped ?? []).flatMap(({ isUnpacked, ...pin }) =>
       isUnpacked ? [] : { ...pin, host },
     ),
   );
 
-const groupUploadsByArch = (site: Installation) => Map.groupBy(pendingUploads(site), ({ arch }) => arch);
+const groupUploadsByArch = (site: Installation) => Map.groupBy(listPendingUploads(site), ({ arch }) => arch);
 
 /** An archive belongs next to the release or, if colonnade.yaml names none, next to that file. */
 const getArchivePath = (site: Installation, release: Release, arch: Architecture) =>
-  path.join(release.archive ? path.dirname(release.archive) : site.dir, archiveNameOf(site.version, arch));
+  path.join(
+    release.archive ? path.dirname(release.archive) : site.dir,
+    getRuntimeArchiveName(site.version, arch),
+  );
 
 /**
  * Checks that every pending program is in an intact archive, or can be built here.
@@ -37,12 +46,12 @@ export async function checkRuntimeSources(site: Installation, release: Release):
   for (const [arch, uploads] of groupUploadsByArch(site)) {
     const archive = getArchivePath(site, release, arch);
     if (existsSync(archive)) {
-      if (!isListed(archive))
+      if (!hasChecksum(archive))
         throw createRefusal(`${archive} cannot be verified: put the SHA256SUMS of its release next to it`);
-      await checkedHashOf(archive, site.say);
+      await hashAndVerify(archive, site.say);
       continue;
     }
-    const tools = [...new Set(missingTools(uploads))].join(' and ');
+    const tools = [...new Set(listMissingBuildTools(uploads))].join(' and ');
     if (tools === '') continue;
     const names = [...new Set(uploads.map(({ name }) => name))].join(' and ');
     throw createRefusal(
@@ -54,7 +63,7 @@ export async function checkRuntimeSources(site: Installation, release: Release):
 /** Unpacks the pending programs alongside earlier versions. No running process is affected. */
 export async function uploadRuntimes(site: Installation, release: Release): Promise<void> {
   for (const [arch, uploads] of groupUploadsByArch(site)) {
-    await using staging = await scratch();
+    await using staging = await createTempDir();
     const suppliedArchive = getArchivePath(site, release, arch);
     const archive = existsSync(suppliedArchive)
       ? suppliedArchive
@@ -72,23 +81,23 @@ export async function uploadRuntimes(site: Installation, release: Release): Prom
 async function unpack(
   site: Installation,
   host: string,
-  pins: readonly Pin[],
+  pins: readonly PinnedProgram[],
   archive: string,
   release: Release,
 ): Promise<void> {
-  const folders = pins.map(folderOf);
+  const folders = pins.map(getProgramFolder);
   const partial = `${RUNTIME_ROOT}/.partial`;
   const script = `rm -rf ${partial}; mkdir -p ${partial}; cd ${partial}
 tar -xzf - --no-same-owner ${folders.join(' ')}
-${pins.map((pin) => `${folderOf(pin)}/bin/${pin.name} --version`).join('\n')}
+${pins.map((pin) => `${getProgramFolder(pin)}/bin/${pin.name} --version`).join('\n')}
 sync -f .; mv ${folders.join(' ')} ${RUNTIME_ROOT}; cd /; rmdir ${partial}
-if [ -d ${release.folder} ]; then ${launcherScript(site, host, release)}; fi`;
+if [ -d ${release.folder} ]; then ${buildLauncherScript(site, host, release)}; fi`;
   site.say(`${host}: unpacking ${folders.join(', ')}`);
-  await runOn(site, host, script, createReadStream(archive)).catch((error) => {
+  await runOnHost(site, host, script, createReadStream(archive)).catch((error) => {
     site.signal.throwIfAborted();
     throw new ColonnadeError(
       'unavailable',
-      `nothing was restarted: could not install ${folders.join(', ')} on ${messageOf(error)}. Fix that, or install ${pins.map(({ name }) => name).join(' and ')} there yourself`,
+      `nothing was restarted: could not install ${folders.join(', ')} on ${getErrorMessage(error)}. Fix that, or install ${pins.map(({ name }) => name).join(' and ')} there yourself`,
     );
   });
 }

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { ApiClient } from '@colonnade/api-client';
-import { ColonnadeError, masterAclRules, masterRedisUser } from '@colonnade/contracts';
+import { buildMasterAclRules, ColonnadeError, masterRedisUser } from '@colonnade/contracts';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { changeRedisUsers } from '../redis-users.ts';
 import { writeSecret } from '../secrets.ts';
@@ -42,14 +42,14 @@ export async function loadSample(
     const savedCredentials = await readMaster(dir, id);
     if (savedCredentials !== undefined) credentials.set(id, savedCredentials);
   }
-  for (const masterCredentials of credentials.values()) await admitMaster(redis, masterCredentials);
+  for (const masterCredentials of credentials.values()) await createMasterRedisUser(redis, masterCredentials);
   return credentials;
 }
 
 async function loadEstate(api: ApiClient, dir: string): Promise<void> {
   for (const { id, envs } of sampleMasters) {
     if ((await readMaster(dir, id)) !== undefined) continue;
-    const credentials = await registerOrRenew(api, id, envs);
+    const credentials = await registerOrRenewMaster(api, id, envs);
     await writeSecret(path.join(dir, `${id}.json`), JSON.stringify(credentials, undefined, 2));
   }
   for (const collection of sampleCollections) {
@@ -98,7 +98,7 @@ export async function registerMaster(
 }
 
 /** Registers a master, or issues new credentials if an interrupted start registered it but did not save them. */
-export async function registerOrRenew(
+export async function registerOrRenewMaster(
   api: ApiClient,
   id: string,
   envs: readonly string[],
@@ -111,12 +111,15 @@ export async function registerOrRenew(
   const response = await api.call('POST', `/masters/${id}/tokens`);
   const { token } = toPlain(response.value as Value) as { token: string };
   const redisPassword = randomBytes(32).toString('base64url');
-  const redisAclRules = masterAclRules(id, redisPassword);
+  const redisAclRules = buildMasterAclRules(id, redisPassword);
   return { master: id, redisUser: masterRedisUser(id), redisPassword, redisAclRules, token };
 }
 
 /** Creates a master's Redis user with exactly the permissions that the API returned, as an operator would. */
-export async function admitMaster(redis: RedisServer, credentials: MasterCredentials): Promise<void> {
+export async function createMasterRedisUser(
+  redis: RedisServer,
+  credentials: MasterCredentials,
+): Promise<void> {
   await changeRedisUsers(redis, [['SETUSER', credentials.redisUser, ...credentials.redisAclRules]]);
 }
 

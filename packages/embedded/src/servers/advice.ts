@@ -1,8 +1,8 @@
 // Builds the command that a user can run when no installer has worked.
 import path from 'node:path';
-import { isOnPath, toolsCache } from './tools.ts';
+import { getToolsCacheDir, isOnPath } from './tools.ts';
 
-export type Remedy = {
+export type ManualInstall = {
   /** The Homebrew formula, which is all that a machine with Homebrew needs. */
   formula: string;
   /** Programs to get from the system's package manager, unless they are on the PATH. */
@@ -23,13 +23,13 @@ const PACKAGE_MANAGERS: Record<string, { install: string; packages?: Record<stri
 };
 
 /** The suggested command puts servers here, so that it needs neither root nor a change to the PATH. */
-export function manualFolder(env: NodeJS.ProcessEnv): string {
-  return path.join(toolsCache(env), 'bin');
+export function getManualInstallDir(env: NodeJS.ProcessEnv): string {
+  return path.join(getToolsCacheDir(env), 'bin');
 }
 
-export function suggestCommand(installs: readonly Remedy[], env: NodeJS.ProcessEnv): string {
+export function suggestInstallCommand(installs: readonly ManualInstall[], env: NodeJS.ProcessEnv): string {
   if (isOnPath('brew', env)) return `brew install ${installs.map(({ formula }) => formula).join(' ')}`;
-  const folder = `'${manualFolder(env).replaceAll("'", String.raw`'\''`)}'`;
+  const folder = `'${getManualInstallDir(env).replaceAll("'", String.raw`'\''`)}'`;
   const fetches = installs.flatMap(({ fetch }) => fetch?.(folder) ?? []);
   // Without a `fetch`, the program is the server itself, and a copy on the PATH has already been rejected.
   const missing = installs.flatMap(({ programs, fetch }) =>

@@ -2,12 +2,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { formatSources, type Mirror } from './mirror.ts';
+import { type AptMirror, formatSources } from './mirror.ts';
 import { runCommand } from './tools.ts';
 
 export type AptOptions = {
   /** Replaces the system's sources. */
-  from?: Mirror | undefined;
+  from?: AptMirror | undefined;
   /** Defaults to `missing`. With `all`, even the C library is included. */
   dependencies?: 'missing' | 'all' | 'none';
 };

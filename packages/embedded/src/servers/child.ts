@@ -36,18 +36,18 @@ export type ChildOptions = {
 
 export type StopSignal = 'SIGTERM' | 'SIGKILL';
 
-export type Exit = { code: number | null; signal: NodeJS.Signals | null };
+export type ExitStatus = { code: number | null; signal: NodeJS.Signals | null };
 
 export type Child = AsyncDisposable & {
   readonly pid: number;
   /** Resolves when the process exits. Never rejects. */
-  readonly exited: Promise<Exit>;
+  readonly exited: Promise<ExitStatus>;
   /** The exit status, or undefined while the process is running. */
-  readonly exit: Exit | undefined;
+  readonly exit: ExitStatus | undefined;
   /** Sends a signal without waiting for it to take effect. */
   signal: (signal: NodeJS.Signals) => void;
   /** Sends the stop signal, followed by SIGKILL if the process is still running after `graceMs`. */
-  stop: (graceMs?: number) => Promise<Exit>;
+  stop: (graceMs?: number) => Promise<ExitStatus>;
 };
 
 /**
@@ -77,16 +77,16 @@ export async function startChild(options: ChildOptions): Promise<Child> {
 
 function watchChild(child: ChildProcess, stopSignal: StopSignal): Child {
   const watcherPipe = child.stdio[3] as Writable;
-  let exit: Exit | undefined;
+  let exit: ExitStatus | undefined;
   // The watcher may already have exited when we write to the pipe.
   watcherPipe.on('error', () => {});
-  const exited = once(child, 'exit').then(([code, signal]): Exit => {
+  const exited = once(child, 'exit').then(([code, signal]): ExitStatus => {
     exit = { code, signal };
     watcherPipe.end('done\n');
     return exit;
   });
   const signal = (name: NodeJS.Signals) => void child.kill(name);
-  const stop = async (graceMs = 5_000): Promise<Exit> => {
+  const stop = async (graceMs = 5_000): Promise<ExitStatus> => {
     if (exit) return exit;
     signal(stopSignal);
     // A suspended process does not handle SIGTERM until it is resumed.

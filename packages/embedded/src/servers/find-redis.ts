@@ -1,14 +1,14 @@
-import type { Remedy } from './advice.ts';
-import { brewWay } from './brew.ts';
-import { installDebian } from './debian.ts';
+import type { ManualInstall } from './advice.ts';
+import { createBrewMethod } from './brew.ts';
+import { installDebianPackages } from './debian.ts';
 import {
-  type FindOptions,
-  type FoundServer,
+  type FindServerOptions,
   findServers,
   type InstallMethod,
-  type ServerKind,
+  type ServerBinary,
+  type ServerSpec,
 } from './find-server.ts';
-import { findMirror, type Mirror, nameRelease } from './mirror.ts';
+import { type AptMirror, findMirror, formatReleaseName } from './mirror.ts';
 import { isOnPath, runCommand } from './tools.ts';
 
 const NAME = 'redis-server';
@@ -16,17 +16,17 @@ const SOURCE_URL = 'https://download.redis.io/releases/redis-7.2.11.tar.gz';
 /** Maps each release whose Redis is too old to the next one with Redis 7, which is signed with a key that it knows. */
 const LATER_RELEASES: Record<string, string> = { bullseye: 'bookworm', focal: 'noble', jammy: 'noble' };
 
-export const REDIS: ServerKind = {
+export const REDIS_SERVER_SPEC: ServerSpec = {
   name: NAME,
   atLeast: [7, 0],
   variable: 'COLONNADE_REDIS_SERVER',
-  ways: (env) => [createAptMethod(env), createCondaMethod(env), brewWay(NAME, env, 'redis')],
+  ways: (env) => [createAptMethod(env), createCondaMethod(env), createBrewMethod(NAME, env, 'redis')],
   remedy: getManualInstall,
 };
 
 /** @throws ColonnadeError `unavailable` with the command that installs it */
-export async function findRedisServer(options: FindOptions): Promise<FoundServer> {
-  return (await findServers({ redis: REDIS }, options)).redis;
+export async function findRedisServer(options: FindServerOptions): Promise<ServerBinary> {
+  return (await findServers({ redis: REDIS_SERVER_SPEC }, options)).redis;
 }
 
 function createAptMethod(env: NodeJS.ProcessEnv): InstallMethod {
@@ -37,8 +37,8 @@ function createAptMethod(env: NodeJS.ProcessEnv): InstallMethod {
       const mirror = await findLaterRelease(env);
       const options = { from: mirror, dependencies: mirror ? 'all' : 'missing' } as const;
       return {
-        label: `${mirror ? nameRelease(mirror) : 'apt'} (unpacked into the cache)`,
-        install: (dir) => installDebian(NAME, [NAME, 'redis-tools'], dir, env, options),
+        label: `${mirror ? formatReleaseName(mirror) : 'apt'} (unpacked into the cache)`,
+        install: (dir) => installDebianPackages(NAME, [NAME, 'redis-tools'], dir, env, options),
       };
     },
   };
@@ -54,13 +54,13 @@ function createCondaMethod(env: NodeJS.ProcessEnv): InstallMethod {
   };
 }
 
-async function findLaterRelease(env: NodeJS.ProcessEnv): Promise<Mirror | undefined> {
+async function findLaterRelease(env: NodeJS.ProcessEnv): Promise<AptMirror | undefined> {
   const mirror = await findMirror(env);
   const release = mirror && LATER_RELEASES[mirror.release];
   return mirror && release ? { ...mirror, release } : undefined;
 }
 
-async function getManualInstall(env: NodeJS.ProcessEnv): Promise<Remedy> {
+async function getManualInstall(env: NodeJS.ProcessEnv): Promise<ManualInstall> {
   if (isOnPath('apt-get', env) && !(await findLaterRelease(env)))
     return { formula: 'redis', programs: [NAME] };
   const build = `curl -fsSL ${SOURCE_URL} | tar -xzf - --strip-components=1 && make MALLOC=libc ${NAME}`;

@@ -1,13 +1,20 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { manualFolder, type Remedy, suggestCommand } from './advice.ts';
+import { getManualInstallDir, type ManualInstall, suggestInstallCommand } from './advice.ts';
 import { withProgress } from './progress.ts';
-import { findOnPath, installerEnv, installOnce, type Report, runCommand, toolsCache } from './tools.ts';
+import {
+  findOnPath,
+  getInstallerEnv,
+  getToolsCacheDir,
+  installOnce,
+  type ReportProgress,
+  runCommand,
+} from './tools.ts';
 
-export type FoundServer = { path: string; version: string };
+export type ServerBinary = { path: string; version: string };
 
-export type FindOptions = { report: Report; env?: NodeJS.ProcessEnv };
+export type FindServerOptions = { report: ReportProgress; env?: NodeJS.ProcessEnv };
 
 type Installer = {
   /** The name shown in messages, such as `PyPI`. */
@@ -23,7 +30,7 @@ export type InstallMethod = {
   offer: () => Promise<Installer | false>;
 };
 
-export type ServerKind = {
+export type ServerSpec = {
   name: string;
   /** The oldest supported version, as `[major, minor]`. */
   atLeast: readonly [number, number];
@@ -31,7 +38,7 @@ export type ServerKind = {
   variable: string;
   /** In order of preference. */
   ways: (env: NodeJS.ProcessEnv) => InstallMethod[];
-  remedy: (env: NodeJS.ProcessEnv) => Promise<Remedy>;
+  remedy: (env: NodeJS.ProcessEnv) => Promise<ManualInstall>;
 };
 
 /**
@@ -40,13 +47,13 @@ export type ServerKind = {
  * @throws ColonnadeError `unavailable` with every failure, and one command that installs all missing servers
  */
 export async function findServers<Key extends string>(
-  specs: Record<Key, ServerKind>,
-  { report, env = process.env }: FindOptions,
-): Promise<Record<Key, FoundServer>> {
-  const binaries: Record<string, FoundServer> = {};
+  specs: Record<Key, ServerSpec>,
+  { report, env = process.env }: FindServerOptions,
+): Promise<Record<Key, ServerBinary>> {
+  const binaries: Record<string, ServerBinary> = {};
   const lines: string[] = [];
-  const manualInstalls: Remedy[] = [];
-  for (const [key, spec] of Object.entries<ServerKind>(specs)) {
+  const manualInstalls: ManualInstall[] = [];
+  for (const [key, spec] of Object.entries<ServerSpec>(specs)) {
     const result = (await findInstalled(spec, env)) ?? (await install(spec, env, report));
     if ('path' in result) {
       binaries[key] = result;
@@ -58,16 +65,22 @@ export async function findServers<Key extends string>(
     );
     manualInstalls.push(await spec.remedy(env));
   }
-  if (manualInstalls.length === 0) return binaries as Record<Key, FoundServer>;
-  lines.push('Run this command, and then try again:', `  ${suggestCommand(manualInstalls, env)}`);
+  if (manualInstalls.length === 0) return binaries as Record<Key, ServerBinary>;
+  lines.push('Run this command, and then try again:', `  ${suggestInstallCommand(manualInstalls, env)}`);
   throw new ColonnadeError('unavailable', lines.join('\n'));
 }
 
-async function findInstalled(spec: ServerKind, env: NodeJS.ProcessEnv): Promise<FoundServer | undefined> {
+async function findInstalled(spec: ServerSpec, env: NodeJS.ProcessEnv): Promise<ServerBinary | undefined> {
   const configuredPath = env[spec.variable];
   if (configuredPath) return await useConfiguredBinary(spec, configuredPath);
-  const cached = spec.ways(env).map((method) => path.join(toolsCache(env), method.folder, 'bin', spec.name));
-  for (const file of [...findOnPath(spec.name, env), path.join(manualFolder(env), spec.name), ...cached]) {
+  const cached = spec
+    .ways(env)
+    .map((method) => path.join(getToolsCacheDir(env), method.folder, 'bin', spec.name));
+  for (const file of [
+    ...findOnPath(spec.name, env),
+    path.join(getManualInstallDir(env), spec.name),
+    ...cached,
+  ]) {
     const version = await readVersion(file);
     if (version && meetsMinVersion(version, spec.atLeast)) return { path: file, version };
   }
@@ -75,15 +88,15 @@ async function findInstalled(spec: ServerKind, env: NodeJS.ProcessEnv): Promise<
 }
 
 async function install(
-  spec: ServerKind,
+  spec: ServerSpec,
   env: NodeJS.ProcessEnv,
-  report: Report,
-): Promise<FoundServer | { failures: string[] }> {
+  report: ReportProgress,
+): Promise<ServerBinary | { failures: string[] }> {
   const failures: string[] = [];
-  for (const method of spec.ways(installerEnv(env))) {
+  for (const method of spec.ways(getInstallerEnv(env))) {
     const installer = await method.offer();
     if (!installer) continue;
-    const dir = path.join(toolsCache(env), method.folder);
+    const dir = path.join(getToolsCacheDir(env), method.folder);
     const result = await runInstaller(spec, installer, dir, report).catch((error: Error) => error);
     if (!(result instanceof Error)) return result;
     report(`${spec.name}: could not install from ${installer.label}`);
@@ -92,7 +105,7 @@ async function install(
   return { failures };
 }
 
-async function useConfiguredBinary(spec: ServerKind, file: string): Promise<FoundServer> {
+async function useConfiguredBinary(spec: ServerSpec, file: string): Promise<ServerBinary> {
   const version = await readVersion(file);
   if (version && meetsMinVersion(version, spec.atLeast)) return { path: file, version };
   const problem = version ? `is version ${version}` : 'cannot be run';
@@ -103,11 +116,11 @@ async function useConfiguredBinary(spec: ServerKind, file: string): Promise<Foun
 }
 
 async function runInstaller(
-  spec: ServerKind,
+  spec: ServerSpec,
   installer: Installer,
   dir: string,
-  report: Report,
-): Promise<FoundServer> {
+  report: ReportProgress,
+): Promise<ServerBinary> {
   const build = async (partial: string) => {
     await installer.install(partial);
     const version = await readVersion(path.join(partial, 'bin', spec.name));

@@ -15,19 +15,19 @@ const HOST = '127.0.0.1';
  * exits.
  * @throws ColonnadeError `unavailable` if no port is free
  */
-export async function freePort(): Promise<number> {
+export async function findFreePort(): Promise<number> {
   for (let tries = 0; tries < MAX_ATTEMPTS; tries += 1) {
     const port = randomInt(FIRST_PORT, LAST_PORT);
-    if ((await reserve(port)) && (await canListen(port))) return port;
+    if ((await reservePort(port)) && (await canListen(port))) return port;
   }
   throw new ColonnadeError('unavailable', `no port from ${FIRST_PORT} to ${LAST_PORT} is free`);
 }
 
 /**
- * Prevents `freePort` from choosing this port in any process.
+ * Prevents `findFreePort` from choosing this port in any process.
  * @returns false if the port is already reserved
  */
-export async function reserve(port: number): Promise<boolean> {
+export async function reservePort(port: number): Promise<boolean> {
   const socket = createSocket('udp4').unref().bind(port, HOST);
   try {
     await once(socket, 'listening');

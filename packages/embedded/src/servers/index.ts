@@ -1,13 +1,20 @@
-export { type Child, type ChildOptions, type Exit, startChild } from './child.ts';
-export { installDebian } from './debian.ts';
-export { compileNatsServer, findNatsServer, NATS, NATS_MODULE } from './find-nats.ts';
-export { findRedisServer, REDIS } from './find-redis.ts';
-export { type FindOptions, type FoundServer, findServers } from './find-server.ts';
-export { freePort } from './free-port.ts';
+export { type Child, type ChildOptions, type ExitStatus, startChild } from './child.ts';
+export { installDebianPackages } from './debian.ts';
+export { compileNatsServer, findNatsServer, NATS_MODULE, NATS_SERVER_SPEC } from './find-nats.ts';
+export { findRedisServer, REDIS_SERVER_SPEC } from './find-redis.ts';
+export { type FindServerOptions, findServers, type ServerBinary } from './find-server.ts';
+export { findFreePort } from './free-port.ts';
 export { findMirror } from './mirror.ts';
 export { withProgress } from './progress.ts';
-export { serverSettings } from './redis-config.ts';
+export { getExtraRedisSettings } from './redis-config.ts';
 export { type NatsOptions, type NatsServer, startNats } from './start-nats.ts';
 export { type RedisOptions, type RedisServer, startRedis } from './start-redis.ts';
-export { type RunningServer, superviseServer, waitReady } from './supervise.ts';
-export { findOnPath, installerEnv, installOnce, type Report, runCommand, toolsCache } from './tools.ts';
+export { type RunningServer, superviseServer, waitUntilReady } from './supervise.ts';
+export {
+  findOnPath,
+  getInstallerEnv,
+  getToolsCacheDir,
+  installOnce,
+  type ReportProgress,
+  runCommand,
+} from './tools.ts';

@@ -1,7 +1,7 @@
 import { isOnPath, runCommand } from './tools.ts';
 
 /** One release of a distribution, and the address at which apt finds it. */
-export type Mirror = {
+export type AptMirror = {
   distribution: keyof typeof DISTRIBUTIONS;
   /** A name such as `bookworm`. */
   release: string;
@@ -18,7 +18,7 @@ const DISTRIBUTIONS = {
 };
 
 /** Finds the distribution's mirror in apt's sources, which also works on derivatives such as Linux Mint. */
-export async function findMirror(env: NodeJS.ProcessEnv): Promise<Mirror | undefined> {
+export async function findMirror(env: NodeJS.ProcessEnv): Promise<AptMirror | undefined> {
   if (!isOnPath('apt-get', env)) return undefined;
   const query = ['indextargets', '--no-release-info', '--format', '$(RELEASE) $(COMPONENT) $(REPO_URI)'];
   const [result] = await Promise.allSettled([runCommand('apt-get', query, { env })]);
@@ -27,8 +27,8 @@ export async function findMirror(env: NodeJS.ProcessEnv): Promise<Mirror | undef
 }
 
 /** @param sources lines of the form "RELEASE COMPONENT URL" */
-export function pickMirror(sources: readonly string[]): Mirror | undefined {
-  const mirrors = sources.flatMap((line): Mirror[] => {
+export function pickMirror(sources: readonly string[]): AptMirror | undefined {
+  const mirrors = sources.flatMap((line): AptMirror[] => {
     const [release = '', component, url = ''] = line.split(' ');
     const distribution = DISTRIBUTIONS.ubuntu.releases.includes(release) ? 'ubuntu' : 'debian';
     const { releases, components } = DISTRIBUTIONS[distribution];
@@ -44,7 +44,7 @@ export function pickMirror(sources: readonly string[]): Mirror | undefined {
 }
 
 /** Returns the lines of a sources.list that trusts only the distribution's own keys. */
-export function formatSources({ distribution, release, components, url }: Mirror): string {
+export function formatSources({ distribution, release, components, url }: AptMirror): string {
   const keyring = `/usr/share/keyrings/${distribution}-archive-keyring.gpg`;
   // Debian folds its fixes into the release itself, while Ubuntu never changes one.
   const suites = distribution === 'ubuntu' ? [release, `${release}-updates`] : [release];
@@ -53,6 +53,6 @@ export function formatSources({ distribution, release, components, url }: Mirror
     .join('');
 }
 
-export function nameRelease({ distribution, release }: Mirror): string {
+export function formatReleaseName({ distribution, release }: AptMirror): string {
   return `${distribution === 'debian' ? 'Debian' : 'Ubuntu'} ${release}`;
 }

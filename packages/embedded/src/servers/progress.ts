@@ -1,9 +1,9 @@
-import type { Report } from './tools.ts';
+import type { ReportProgress } from './tools.ts';
 
 /** Reports when the work starts, every ten seconds while it runs, and when it has succeeded. */
 export async function withProgress(
   text: string,
-  report: Report,
+  report: ReportProgress,
   work: () => Promise<unknown>,
 ): Promise<void> {
   const start = performance.now();

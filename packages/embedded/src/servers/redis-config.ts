@@ -15,7 +15,14 @@ export type RedisConfig = {
  * Renders the configuration of the bridge's Redis. That server briefly holds plaintext, so none of its data may reach a
  * disk through snapshots, append-only files, replication files, crash logs or the slow log.
  */
-export function redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, extra }: RedisConfig): string {
+export function renderRedisConfig({
+  dir,
+  aclFile,
+  port,
+  unixSocket,
+  maxMemoryMb,
+  extra,
+}: RedisConfig): string {
   const lines = [
     'bind 127.0.0.1',
     `port ${port}`,
@@ -51,7 +58,7 @@ export function redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, e
  * large requests and replies.
  * @param version the output of `redis-server --version`, or an image name
  */
-export function serverSettings(version: string): string[] {
+export function getExtraRedisSettings(version: string): string[] {
   const hasCommandLog =
     /valkey/iu.test(version) && !/(?:v=|:)(?:7\b|8\.0\b)/u.test(version.replace(/ sha=.*/su, ''));
   return hasCommandLog ? ['commandlog-request-larger-than -1', 'commandlog-reply-larger-than -1'] : [];
@@ -62,7 +69,7 @@ export function serverSettings(version: string): string[] {
  * password hashes, never passwords.
  * @throws ColonnadeError `bad_request` if a rule contains a line break
  */
-export function redisAclText(adminUser: string, adminPassword: string, users: readonly string[]): string {
+export function renderRedisAcl(adminUser: string, adminPassword: string, users: readonly string[]): string {
   const hash = createHash('sha256').update(adminPassword).digest('hex');
   if (users.some((line) => /[\r\n]/.test(line))) {
     throw new ColonnadeError('bad_request', 'a Redis ACL rule must be a single line');

@@ -1,9 +1,9 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type StopSignal, startChild } from './child.ts';
-import { freePort } from './free-port.ts';
-import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
-import type { Report } from './tools.ts';
+import { findFreePort } from './free-port.ts';
+import { type RunningServer, superviseServer, waitUntilReady } from './supervise.ts';
+import type { ReportProgress } from './tools.ts';
 
 export type NatsOptions = {
   /** The path returned by `findNatsServer`. */
@@ -17,7 +17,7 @@ export type NatsOptions = {
   /** Defaults to any free port. */
   port?: number;
   /** Receives progress messages if the server is slow to start. */
-  report?: Report;
+  report?: ReportProgress;
   /** Defaults to SIGTERM. */
   stopSignal?: StopSignal;
 };
@@ -36,7 +36,7 @@ export async function startNats(options: NatsOptions): Promise<NatsServer> {
   // Keep the file private, because a test's configuration may contain a password.
   await writeFile(path.join(dir, 'nats.conf'), configText, { mode: 0o600 });
   const start = (requestedPort: number) => launch(options, storeDir, requestedPort);
-  const { child, port, logFile } = await start(options.port || (await freePort()));
+  const { child, port, logFile } = await start(options.port || (await findFreePort()));
   const server = superviseServer(child, logFile, async () => (await start(port)).child);
   return Object.defineProperties(server, {
     url: { value: `nats://127.0.0.1:${port}`, enumerable: true },
@@ -59,7 +59,7 @@ async function launch(
     stopSignal,
   });
   const portsFile = path.join(dir, `${path.basename(binary)}_${child.pid}.ports`);
-  const port = await waitReady('nats-server', child, logFile, () => readPort(portsFile), { report });
+  const port = await waitUntilReady('nats-server', child, logFile, () => readPort(portsFile), { report });
   await rm(portsFile, { force: true });
   return { child, port, logFile };
 }

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { startChild } from './child.ts';
-import { freePort } from './free-port.ts';
-import { redisAclText, redisConfigText, serverSettings } from './redis-config.ts';
-import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
-import { type Report, runCommand } from './tools.ts';
+import { findFreePort } from './free-port.ts';
+import { getExtraRedisSettings, renderRedisAcl, renderRedisConfig } from './redis-config.ts';
+import { type RunningServer, superviseServer, waitUntilReady } from './supervise.ts';
+import { type ReportProgress, runCommand } from './tools.ts';
 
 export type RedisOptions = {
   /** The path returned by `findRedisServer`. */
@@ -24,7 +24,7 @@ export type RedisOptions = {
   /** Extra lines for redis.conf. */
   extraConfig?: string;
   /** Receives progress messages if the server is slow to start. */
-  report?: Report;
+  report?: ReportProgress;
 };
 
 export type RedisServer = RunningServer & {
@@ -49,9 +49,9 @@ const host = '127.0.0.1';
 export async function startRedis(options: RedisOptions): Promise<RedisServer> {
   const { dir, adminPassword = randomBytes(24).toString('base64url') } = options;
   await mkdir(dir, { recursive: true });
-  const acl = redisAclText(adminUser, adminPassword, options.aclUsers ?? []);
+  const acl = renderRedisAcl(adminUser, adminPassword, options.aclUsers ?? []);
   await writeFile(path.join(dir, 'users.acl'), acl, { mode: 0o600 });
-  const port = options.port || (await freePort());
+  const port = options.port || (await findFreePort());
   const start = () => launch(options, port);
   const server = superviseServer(await start(), path.join(dir, 'redis.log'), start);
   return Object.defineProperties(server, {
@@ -68,13 +68,15 @@ async function launch(options: RedisOptions, port: number) {
   const { dir, unixSocket, maxMemoryMb = 256, extraConfig = '' } = options;
   const configFile = path.join(dir, 'redis.conf');
   const aclFile = path.join(dir, 'users.acl');
-  const extra = [...serverSettings(await runCommand(options.binary, ['--version'])), extraConfig].join('\n');
-  const text = redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, extra });
+  const extra = [...getExtraRedisSettings(await runCommand(options.binary, ['--version'])), extraConfig].join(
+    '\n',
+  );
+  const text = renderRedisConfig({ dir, aclFile, port, unixSocket, maxMemoryMb, extra });
   await writeFile(configFile, text, { mode: 0o600 });
   const logFile = path.join(dir, 'redis.log');
   const logOffset = await readFileSize(logFile);
   const child = await startChild({ command: options.binary, args: [configFile], logFile });
-  await waitReady('redis-server', child, logFile, () => hasLoggedReady(logFile, logOffset), options);
+  await waitUntilReady('redis-server', child, logFile, () => hasLoggedReady(logFile, logOffset), options);
   return child;
 }
 

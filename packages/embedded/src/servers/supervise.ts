@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { poll } from '@colonnade/service-kit/retry';
-import type { Child, Exit } from './child.ts';
-import type { Report } from './tools.ts';
-import { untilStopped } from './until-stopped.ts';
+import type { Child, ExitStatus } from './child.ts';
+import type { ReportProgress } from './tools.ts';
+import { waitUntilStopped } from './until-stopped.ts';
 
 /** A server process that can be stopped and restarted at the same address. */
 export type RunningServer = AsyncDisposable & {
@@ -15,7 +15,7 @@ export type RunningServer = AsyncDisposable & {
   /** Stops the process if it is running, and starts it again with the same address, configuration and store. */
   restart: () => Promise<void>;
   /** Resolves when the current process exits, unless it was stopped through this object. */
-  endedByItself: () => Promise<Exit>;
+  endedByItself: () => Promise<ExitStatus>;
 };
 
 const TERMINATING_SIGNALS: ReadonlySet<NodeJS.Signals> = new Set([
@@ -43,7 +43,7 @@ export function superviseServer(
       if (TERMINATING_SIGNALS.has(signal)) expectedExits.add(child);
       child.signal(signal);
       if (TERMINATING_SIGNALS.has(signal)) await child.exited;
-      if (signal === 'SIGSTOP') await untilStopped(child.pid);
+      if (signal === 'SIGSTOP') await waitUntilStopped(child.pid);
     },
     restart: async () => {
       expectedExits.add(child);
@@ -69,7 +69,7 @@ export type WaitOptions = {
   /** The timeout. By default, the wait continues for as long as the process is alive. */
   limitMs?: number;
   /** Receives periodic progress messages while the process is starting. */
-  report?: Report | undefined;
+  report?: ReportProgress | undefined;
 };
 
 const REPORT_INTERVAL_MS = 10_000;
@@ -92,7 +92,7 @@ export function createProgressReporter(onProgress: (seconds: number) => void): (
  * Waits until a new process is ready, and gives up if it exits.
  * @throws ColonnadeError `unavailable` with the end of the log, after stopping the process
  */
-export async function waitReady<T>(
+export async function waitUntilReady<T>(
   name: string,
   child: Child,
   logFile: string,

@@ -11,21 +11,21 @@ import { acquireFileLock } from '@colonnade/service-kit/file-lock';
 const ABANDONED_AFTER_MS = 3_600_000;
 
 /** Receives one human-readable line of progress. */
-export type Report = (text: string) => void;
+export type ReportProgress = (text: string) => void;
 
 /**
  * Returns the folder that keeps installed tools between runs: COLONNADE_CACHE, which the bootstrap always sets, or else
  * a folder in the user's cache.
  */
-export function toolsCache(env: NodeJS.ProcessEnv): string {
+export function getToolsCacheDir(env: NodeJS.ProcessEnv): string {
   if (env.COLONNADE_CACHE) return path.resolve(env.COLONNADE_CACHE);
   return path.join(env.XDG_CACHE_HOME || path.join(homedir(), '.cache'), 'colonnade');
 }
 
 /** Returns the environment for an installer. If the home folder is not writable, HOME points into the tools cache. */
-export function installerEnv(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+export function getInstallerEnv(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   if (isWritable(path.join(homedir(), '.cache'))) return env;
-  const home = path.join(toolsCache(env), 'home');
+  const home = path.join(getToolsCacheDir(env), 'home');
   return { ...env, HOME: home, XDG_CACHE_HOME: path.join(home, '.cache') };
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeOrdered, zFileRecord } from '@colonnade/contracts';
-import { pullInto } from './pull-into.ts';
+import { computePull } from './pull-into.ts';
 import { readEstateFolder } from './read-folder.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -16,7 +16,7 @@ const readLines = (files: Files) => readRecords(files).map((record) => encodeOrd
 /** Returns the changes that a pull from `estate` makes to `files`. */
 function pull(files: Files, estate: Files) {
   const state = { repository: undefined, seen: 3, drifted: false };
-  const { texts, problems } = pullInto(
+  const { texts, problems } = computePull(
     new Map(Object.entries(files)),
     read(files),
     readRecords(estate),

@@ -22,15 +22,15 @@ function toFileName(id: string): string {
 }
 
 /** The path of a scope's main file, without `.yaml`. Additional files go in a folder of the same name. */
-export function stemOf(scope: FileScope): string {
+export function getScopeStem(scope: FileScope): string {
   if (scope.kind === 'minion') return `minions/${toFileName(scope.master)}/${toFileName(scope.id)}`;
   if (scope.kind === 'collection') return `collections/${toFileName(scope.id)}`;
   return scope.id === 'base' ? 'base' : `envs/${toFileName(scope.id)}`;
 }
 
 /** Returns the `id` that a file must declare, if the ID can't be derived from its path. */
-export function statedIdOf(scope: FileScope): string | undefined {
-  if (!stemOf(scope).includes('~')) return undefined;
+export function getDeclaredId(scope: FileScope): string | undefined {
+  if (!getScopeStem(scope).includes('~')) return undefined;
   return scope.kind === 'minion' ? `${scope.master}/${scope.id}` : scope.id;
 }
 
@@ -38,7 +38,7 @@ export function statedIdOf(scope: FileScope): string | undefined {
  * Returns the scope for a stem, without validating it.
  * @param declaredId the `id` declared in the scope's file
  */
-export function scopeAt(stem: string, declaredId?: string): FileScope {
+export function parseScopeStem(stem: string, declaredId?: string): FileScope {
   const [top = '', ...names] = stem.split('/');
   const id = declaredId ?? names.join('/');
   if (top === 'base') return { kind: 'env', id: declaredId ?? top };
@@ -47,11 +47,11 @@ export function scopeAt(stem: string, declaredId?: string): FileScope {
   return { kind: 'minion', master, id: rest.join('/') };
 }
 
-export function isDerived(stem: string): boolean {
+export function hasDerivedName(stem: string): boolean {
   return stem.split('/').some((name) => DERIVED_NAME.test(name));
 }
 
-export type FilePlace =
+export type FileClassification =
   | { kind: 'settings' }
   | { kind: 'ignored' }
   | { kind: 'scope'; stem: string; isMain: boolean }
@@ -74,7 +74,7 @@ const LAYOUT = 'estate.yaml, base.yaml, envs/NAME.yaml, collections/ID.yaml and 
  * Classifies a file by its path. Anything that looks like a scope file is never ignored, because an apply would then
  * delete its pillars.
  */
-export function placeOfFile(path: string): FilePlace {
+export function classifyEstateFile(path: string): FileClassification {
   if (path === SETTINGS_FILE) return { kind: 'settings' };
   const names = path.split('/');
   const fileName = names.at(-1) ?? '';

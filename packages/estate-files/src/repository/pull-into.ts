@@ -2,51 +2,51 @@ import { encodeTree, type FileRecord, type FileScope, zCollectionRule } from '@c
 import {
   asOutlineYaml,
   editOutlineYaml,
-  entriesOf,
-  objectOf,
+  orderedEntries,
   outlineToFileYaml,
+  toOrderedObject,
   type Value,
   ValueError,
   type ValueObject,
   valuesEqual,
   valuesIdentical,
 } from '@colonnade/value';
-import { showPath, writeKey } from '@colonnade/value/outline';
-import type { Problem } from '../problem.ts';
-import { statedIdOf, stemOf } from './places.ts';
+import { describeFieldPath, encodeOutlineKey } from '@colonnade/value/outline';
+import type { FileProblem } from '../problem.ts';
+import { getDeclaredId, getScopeStem } from './places.ts';
 import { BYTE_ORDER_MARK } from './read-file.ts';
 import {
   type EstateFolder,
-  FIELDS,
+  getSectionEntries,
   isMainFile,
+  PILLAR_SECTIONS,
+  SCOPE_FIELDS,
   type ScopeFiles,
-  SECTIONS,
-  sectionOf,
 } from './read-folder.ts';
-import { keepWritten, writeSchema } from './schemas.ts';
-import { FIRST_SETTINGS, FOLDER_VERSION, SETTINGS_FILE } from './settings.ts';
+import { buildSchemaEntry, preserveSchemaSpelling } from './schemas.ts';
+import { FOLDER_VERSION, INITIAL_SETTINGS_YAML, SETTINGS_FILE } from './settings.ts';
 
-type Section = (typeof SECTIONS)[number];
+type Section = (typeof PILLAR_SECTIONS)[number];
 type Members = Map<string, Value>;
 
 /** The desired contents of a scope's files. Fields with default values are omitted. */
 type DesiredScope = { scope: FileScope; fields: Members } & Record<Section, Members>;
 
 /** The new contents of each changed file, or undefined for a file to delete. */
-export type Pulled = { texts: Map<string, string | undefined>; problems: Problem[] };
+export type PullChanges = { texts: Map<string, string | undefined>; problems: FileProblem[] };
 
 /**
  * Updates a folder's files to match the estate. Existing pillars stay in their files, and new ones are appended to the
  * scope's main file.
  * @param folder the result of reading `texts`, which must have no problems
  */
-export function pullInto(
+export function computePull(
   texts: ReadonlyMap<string, string>,
   folder: EstateFolder,
   records: readonly FileRecord[],
   { repository, seen, drifted }: { repository: string | undefined; seen: number; drifted: boolean },
-): Pulled {
-  const result: Pulled = { texts: new Map(), problems: [] };
+): PullChanges {
+  const result: PullChanges = { texts: new Map(), problems: [] };
   const desiredByStem = groupByScope(records);
   for (const stem of new Set([...folder.scopes.keys(), ...desiredByStem.keys()])) {
     const { files = [], scope } =
@@ -69,7 +69,7 @@ export function pullInto(
   if (![...existingFiles, ...result.texts.keys()].some(isRetained))
     result.texts.set('base.yaml', 'pillars: {}\n');
   const isBehind = result.texts.size > 0 || drifted || folder.settings?.repository !== repository;
-  const settings = texts.get(SETTINGS_FILE) ?? FIRST_SETTINGS;
+  const settings = texts.get(SETTINGS_FILE) ?? INITIAL_SETTINGS_YAML;
   if (isBehind) rewrite(result, SETTINGS_FILE, settings, buildSettings(settings, repository, seen));
   if (result.texts.get(SETTINGS_FILE) === texts.get(SETTINGS_FILE)) result.texts.delete(SETTINGS_FILE);
   return result;
@@ -78,11 +78,11 @@ export function pullInto(
 function buildSettings(text: string, repository: string | undefined, seen: number): ValueObject {
   const repositoryField = repository === undefined ? {} : { repository };
   const updates = Object.entries({ version: BigInt(FOLDER_VERSION), ...repositoryField, seen: BigInt(seen) });
-  return objectOf([...entriesOf(readMapping(text)), ...updates]);
+  return toOrderedObject([...orderedEntries(readMapping(text)), ...updates]);
 }
 
 function buildEmptyScope(scope: FileScope): DesiredScope {
-  const id = statedIdOf(scope);
+  const id = getDeclaredId(scope);
   return {
     scope,
     fields: new Map(id === undefined ? [] : [['id', id]]),
@@ -95,16 +95,18 @@ function groupByScope(records: readonly FileRecord[]): Map<string, DesiredScope>
   const desiredByStem = new Map<string, DesiredScope>();
   for (const record of records) {
     const scope = 'scope' in record ? record.scope : record;
-    const stem = stemOf(scope);
+    const stem = getScopeStem(scope);
     const desired = desiredByStem.get(stem) ?? buildEmptyScope(scope);
     desiredByStem.set(stem, desired);
     if (record.kind === 'pillar')
-      desired[record.hidden ? 'hidden' : 'pillars'].set(writeKey(record.name), record.form);
+      desired[record.hidden ? 'hidden' : 'pillars'].set(encodeOutlineKey(record.name), record.form);
     if (record.kind === 'schema') {
-      const existingSchemas = entriesOf((desired.fields.get('schemas') ?? objectOf([])) as ValueObject);
+      const existingSchemas = orderedEntries(
+        (desired.fields.get('schemas') ?? toOrderedObject([])) as ValueObject,
+      );
       desired.fields.set(
         'schemas',
-        objectOf([...existingSchemas, [writeKey(record.name), writeSchema(record)]]),
+        toOrderedObject([...existingSchemas, [encodeOutlineKey(record.name), buildSchemaEntry(record)]]),
       );
     }
     if (record.kind === 'minion') desired.fields.set('collections', [...record.collections]);
@@ -133,7 +135,7 @@ function distribute(
     );
     if (countPillars(after) > 0 || countPillars(content) === 0) contents.set(file, after);
   }
-  const before = main?.content ?? objectOf([]);
+  const before = main?.content ?? toOrderedObject([]);
   const after = withSections(withFields(before, desired), before, (section) => [
     ...takeExistingPillars(before, remaining, section),
     ...remaining[section],
@@ -145,7 +147,7 @@ function distribute(
   if (hasContent || isNeeded || shouldKeep)
     contents.set(
       `${stem}.yaml`,
-      entriesOf(after).length === 0 ? objectOf([['pillars', objectOf([])]]) : after,
+      orderedEntries(after).length === 0 ? toOrderedObject([['pillars', toOrderedObject([])]]) : after,
     );
   return contents;
 }
@@ -156,7 +158,7 @@ function takeExistingPillars(
   remaining: Record<Section, Members>,
   section: Section,
 ): [string, Value][] {
-  return sectionOf(content, section).flatMap(([key]) => {
+  return getSectionEntries(content, section).flatMap(([key]) => {
     const form = remaining[section].get(key);
     remaining[section].delete(key);
     return form === undefined ? [] : [[key, form]];
@@ -164,7 +166,7 @@ function takeExistingPillars(
 }
 
 function countPillars(content: ValueObject): number {
-  return SECTIONS.reduce((sum, section) => sum + sectionOf(content, section).length, 0);
+  return PILLAR_SECTIONS.reduce((sum, section) => sum + getSectionEntries(content, section).length, 0);
 }
 
 function withSections(
@@ -172,13 +174,13 @@ function withSections(
   before: ValueObject,
   getPillars: (section: Section) => [string, Value][],
 ): ValueObject {
-  const members = new Map(entriesOf(content));
-  for (const section of SECTIONS) {
+  const members = new Map(orderedEntries(content));
+  for (const section of PILLAR_SECTIONS) {
     const pillars = getPillars(section);
-    if (pillars.length > 0) members.set(section, objectOf(pillars));
-    else if (sectionOf(before, section).length > 0) members.delete(section);
+    if (pillars.length > 0) members.set(section, toOrderedObject(pillars));
+    else if (getSectionEntries(before, section).length > 0) members.delete(section);
   }
-  return objectOf(members);
+  return toOrderedObject(members);
 }
 
 /** Keeps the spelling of fields whose meaning hasn't changed, and inserts new fields before the pillars. */
@@ -187,34 +189,34 @@ function withFields(content: ValueObject, { scope, fields }: DesiredScope): Valu
     id: content.id,
     name: scope.id,
     collections: [],
-    schemas: objectOf([]),
+    schemas: toOrderedObject([]),
   };
-  const members = entriesOf(content).flatMap(([key, current]): [string, Value][] => {
-    if (!FIELDS[scope.kind].includes(key)) return [[key, current]];
+  const members = orderedEntries(content).flatMap(([key, current]): [string, Value][] => {
+    if (!SCOPE_FIELDS[scope.kind].includes(key)) return [[key, current]];
     const desired = fields.get(key);
     if (key === 'schemas' && desired !== undefined)
-      return [[key, keepWritten(current, desired as ValueObject)]];
+      return [[key, preserveSchemaSpelling(current, desired as ValueObject)]];
     const effectiveValue = desired ?? defaults[key] ?? null;
     if (valuesEqual(current ?? defaults[key] ?? null, effectiveValue)) return [[key, current]];
     return desired === undefined ? [] : [[key, desired]];
   });
   const added = [...fields].filter(([key]) => content[key] === undefined);
-  const pillarsIndex = members.findIndex(([key]) => !FIELDS[scope.kind].includes(key));
-  return objectOf(members.toSpliced(pillarsIndex < 0 ? members.length : pillarsIndex, 0, ...added));
+  const pillarsIndex = members.findIndex(([key]) => !SCOPE_FIELDS[scope.kind].includes(key));
+  return toOrderedObject(members.toSpliced(pillarsIndex < 0 ? members.length : pillarsIndex, 0, ...added));
 }
 
 /** Changing an anchor also changes its aliases, so a second edit is needed to restore their values. */
-function rewrite({ texts, problems }: Pulled, file: string, rawText: string, after: ValueObject): void {
+function rewrite({ texts, problems }: PullChanges, file: string, rawText: string, after: ValueObject): void {
   const bom = rawText.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : '';
   const edited = editTwice(rawText.slice(bom.length), after);
   if (edited !== undefined) return void texts.set(file, bom + edited);
   const before = readMapping(rawText);
-  const names = SECTIONS.flatMap((section) => {
-    const desired = new Map(sectionOf(after, section));
-    return sectionOf(before, section).filter(
+  const names = PILLAR_SECTIONS.flatMap((section) => {
+    const desired = new Map(getSectionEntries(after, section));
+    return getSectionEntries(before, section).filter(
       ([key, form]) => !desired.has(key) || !valuesIdentical(form, desired.get(key) ?? null),
     );
-  }).map(([key]) => showPath([key]));
+  }).map(([key]) => describeFieldPath([key]));
   const subject = names.join(', ') || 'it';
   problems.push({
     file,

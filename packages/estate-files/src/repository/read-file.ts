@@ -1,43 +1,49 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   asOutlineYaml,
-  createKeyFinder,
+  createKeyLineFinder,
   describeRespelling,
-  readTyped,
+  parseUserInput,
   ValueError,
   type ValueObject,
 } from '@colonnade/value';
-import type { Note, Problem } from '../problem.ts';
-import { hasKeys } from '../read-sls.ts';
+import type { FileProblem, FileWarning } from '../problem.ts';
+import { isPlainMapping } from '../read-sls.ts';
 
 export const BYTE_ORDER_MARK = '\ufeff';
 const CONFLICT_MARKER = /^(?:<{7}|>{7})(?: |\r?$)/u;
 
-export type ReadFile = {
+export type ParsedFile = {
   file: string;
   content: ValueObject;
   /** Returns the line of the key at `path`, or of its nearest ancestor. */
   lineOf(path: readonly string[]): number | undefined;
 };
 
-export type Findings = { problems: Problem[]; notes: Note[] };
+export type FileFindings = { problems: FileProblem[]; notes: FileWarning[] };
 
 /** Returns undefined after adding a problem if the file is invalid. Problems and notes never quote a value. */
-export function readFile(file: string, rawText: string, { problems, notes }: Findings): ReadFile | undefined {
+export function parseEstateFile(
+  file: string,
+  rawText: string,
+  { problems, notes }: FileFindings,
+): ParsedFile | undefined {
   const text = rawText.startsWith(BYTE_ORDER_MARK) ? rawText.slice(1) : rawText;
   const addProblem = (line: number | undefined, reason: string) => void problems.push({ file, line, reason });
   const markerIndex = text.split('\n').findIndex((line) => CONFLICT_MARKER.test(line));
   if (markerIndex >= 0)
     return addProblem(markerIndex + 1, 'found a git conflict marker; finish the merge first');
   try {
-    const { value, respellings, isEmpty } = readTyped(text, asOutlineYaml, { maxDepth: LIMITS.messageDepth });
+    const { value, respellings, isEmpty } = parseUserInput(text, asOutlineYaml, {
+      maxDepth: LIMITS.messageDepth,
+    });
     // A crashed editor can leave an empty file, which must not delete the file's pillars.
     if (isEmpty)
       return addProblem(
         undefined,
         'it is empty; write "pillars: {}" if that is intended, or delete the file',
       );
-    if (!hasKeys(value)) return addProblem(1, 'it must be a mapping, such as "pillars: {}"');
+    if (!isPlainMapping(value)) return addProblem(1, 'it must be a mapping, such as "pillars: {}"');
     for (const respelling of respellings)
       notes.push({
         file,
@@ -53,10 +59,10 @@ export function readFile(file: string, rawText: string, { problems, notes }: Fin
 }
 
 /** Line numbers are needed only for messages, so the second parse is deferred until one is requested. */
-function createLineFinder(text: string): ReadFile['lineOf'] {
-  let find: ReturnType<typeof createKeyFinder> | undefined;
-  const findLine: ReadFile['lineOf'] = (path) => {
-    find ??= createKeyFinder(text);
+function createLineFinder(text: string): ParsedFile['lineOf'] {
+  let find: ReturnType<typeof createKeyLineFinder> | undefined;
+  const findLine: ParsedFile['lineOf'] = (path) => {
+    find ??= createKeyLineFinder(text);
     return path.length === 0 ? undefined : (find(path) ?? findLine(path.slice(0, -1)));
   };
   return findLine;
@@ -66,9 +72,9 @@ function createLineFinder(text: string): ReadFile['lineOf'] {
  * Runs a check on part of a file. If the check fails, adds a problem and returns undefined.
  * @param path the key to report; defaults to the field named in the error
  */
-export function checked<T>(
-  { file, lineOf }: ReadFile,
-  problems: Problem[],
+export function runFileCheck<T>(
+  { file, lineOf }: ParsedFile,
+  problems: FileProblem[],
   check: () => T,
   path?: readonly string[],
 ): T | undefined {

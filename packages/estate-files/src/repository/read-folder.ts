@@ -3,64 +3,73 @@ import {
   decodeTree,
   type FileRecord,
   type FileScope,
+  formatFileScope,
+  getMergeOptionsWarnings,
+  getRuleWarnings,
   LIMITS,
-  nameScope,
-  warnAboutMergeOptions,
-  warnAboutRule,
   zFileRecord,
   zFileScope,
   zPillarName,
 } from '@colonnade/contracts';
-import { canonicalBytes, entriesOf, keysOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
-import { readKey, showPath } from '@colonnade/value/outline';
-import { hasKeys } from '../read-sls.ts';
-import { isDerived, placeOfFile, scopeAt, stemOf } from './places.ts';
-import { checked, type Findings, type ReadFile, readFile } from './read-file.ts';
-import { readSchema, schemasIn } from './schemas.ts';
-import { type Settings, zSettings } from './settings.ts';
+import {
+  orderedEntries,
+  orderedKeys,
+  toCanonicalBytes,
+  toOrderedObject,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import { decodeOutlineKey, describeFieldPath } from '@colonnade/value/outline';
+import { isPlainMapping } from '../read-sls.ts';
+import { classifyEstateFile, getScopeStem, hasDerivedName, parseScopeStem } from './places.ts';
+import { type FileFindings, type ParsedFile, parseEstateFile, runFileCheck } from './read-file.ts';
+import { getSchemaEntries, parseSchemaEntry } from './schemas.ts';
+import { type FolderSettings, zFolderSettings } from './settings.ts';
 
-export const SECTIONS = ['pillars', 'hidden'] as const;
+export const PILLAR_SECTIONS = ['pillars', 'hidden'] as const;
 
 /** The fields that a scope's main file may have in addition to its pillars. */
-export const FIELDS: Readonly<Record<FileScope['kind'], readonly string[]>> = {
+export const SCOPE_FIELDS: Readonly<Record<FileScope['kind'], readonly string[]>> = {
   env: ['id', 'schemas'],
   collection: ['id', 'name', 'parent', 'rule', 'schemas'],
   minion: ['id', 'collections'],
 };
 
 /** A record and its location in the folder. For a pillar, `line` can also locate a field. */
-export type PlacedRecord = {
+export type LocatedRecord = {
   record: FileRecord;
   file: string;
   line(field?: readonly string[]): number | undefined;
 };
 
 /** The files of one scope. The main file, if there is one, comes first. */
-export type ScopeFiles = { scope: FileScope; files: ReadFile[] };
+export type ScopeFiles = { scope: FileScope; files: ParsedFile[] };
 
 /** If there are problems, the records are incomplete and must not be sent. */
-export type EstateFolder = Findings & {
+export type EstateFolder = FileFindings & {
   /** Undefined if estate.yaml is missing or invalid. */
-  settings: Settings | undefined;
+  settings: FolderSettings | undefined;
   /** Keyed by stem. */
   scopes: ReadonlyMap<string, ScopeFiles>;
-  records: PlacedRecord[];
+  records: LocatedRecord[];
 };
 
 /** Parses an estate folder, given the contents of its files by path. */
 export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFolder {
-  const findings: Findings = { problems: [], notes: [] };
+  const findings: FileFindings = { problems: [], notes: [] };
   const { problems } = findings;
-  const byStem = new Map<string, ReadFile[]>();
+  const byStem = new Map<string, ParsedFile[]>();
   const unreadable = new Set<string>();
-  let settings: Settings | undefined;
+  let settings: FolderSettings | undefined;
   for (const [file, text] of texts) {
-    const classification = placeOfFile(file);
+    const classification = classifyEstateFile(file);
     if (classification.kind === 'wrong') problems.push({ file, reason: classification.reason });
     if (classification.kind === 'wrong' || classification.kind === 'ignored') continue;
-    const parsedFile = readFile(file, text, findings);
+    const parsedFile = parseEstateFile(file, text, findings);
     if (classification.kind === 'settings')
-      settings = parsedFile && checked(parsedFile, problems, () => decodeTree(zSettings, parsedFile.content));
+      settings =
+        parsedFile &&
+        runFileCheck(parsedFile, problems, () => decodeTree(zFolderSettings, parsedFile.content));
     else if (parsedFile === undefined) unreadable.add(classification.stem);
     else {
       const files = byStem.get(classification.stem) ?? [];
@@ -70,32 +79,32 @@ export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFold
   }
   const scopes = new Map<string, ScopeFiles>();
   for (const [stem, files] of byStem) {
-    const [first] = files as [ReadFile];
+    const [first] = files as [ParsedFile];
     const scope = unreadable.has(stem)
       ? undefined
-      : checked(first, problems, () => findScope(stem, first), ['id']);
+      : runFileCheck(first, problems, () => findScope(stem, first), ['id']);
     if (scope !== undefined) scopes.set(stem, { scope, files });
   }
   const records = [...scopes].flatMap(([stem, scopeFiles]) => buildRecords(stem, scopeFiles, findings));
   return { ...findings, settings, scopes, records };
 }
 
-export function isMainFile(stem: string, { file }: Pick<ReadFile, 'file'>): boolean {
+export function isMainFile(stem: string, { file }: Pick<ParsedFile, 'file'>): boolean {
   return file === `${stem}.yaml`;
 }
 
-function findScope(stem: string, first: ReadFile): FileScope {
+function findScope(stem: string, first: ParsedFile): FileScope {
   const hasMain = isMainFile(stem, first);
   const declaredId = hasMain ? first.content.id : undefined;
   if (declaredId !== undefined && typeof declaredId !== 'string')
     throw createRefusal('id: must be a string; put it in quotes');
-  if (!hasMain && (isDerived(stem) || stem.startsWith('collections/')))
+  if (!hasMain && (hasDerivedName(stem) || stem.startsWith('collections/')))
     throw createRefusal(`its folder needs the main file ${stem}.yaml`);
-  if (declaredId === undefined && isDerived(stem))
+  if (declaredId === undefined && hasDerivedName(stem))
     throw createRefusal('the scope cannot be derived from the file name; add "id"');
-  const scope = decodeTree(zFileScope, scopeAt(stem, declaredId));
-  if (stemOf(scope) === stem) return scope;
-  const pathHint = `the file for ${nameScope(scope)} is ${stemOf(scope)}.yaml`;
+  const scope = decodeTree(zFileScope, parseScopeStem(stem, declaredId));
+  if (getScopeStem(scope) === stem) return scope;
+  const pathHint = `the file for ${formatFileScope(scope)} is ${getScopeStem(scope)}.yaml`;
   if (declaredId !== undefined || stem === 'envs/base') throw createRefusal(pathHint);
   const lowercaseHint =
     stem.toLowerCase() === stem
@@ -107,9 +116,9 @@ function findScope(stem: string, first: ReadFile): FileScope {
 function buildRecords(
   stem: string,
   { scope, files }: ScopeFiles,
-  { problems, notes }: Findings,
-): PlacedRecord[] {
-  const records: PlacedRecord[] = [];
+  { problems, notes }: FileFindings,
+): LocatedRecord[] {
+  const records: LocatedRecord[] = [];
   const fileByKey = new Map<string, string>();
   for (const parsedFile of files) {
     const { file, content, lineOf } = parsedFile;
@@ -117,32 +126,39 @@ function buildRecords(
       for (const warning of warnings) notes.push({ file, line: lineOf(path), reason: `warning: ${warning}` });
     };
     const isMain = isMainFile(stem, parsedFile);
-    const knownKeys = [...(isMain ? FIELDS[scope.kind] : []), ...SECTIONS];
-    for (const key of keysOf(content).filter((candidate) => !knownKeys.includes(candidate))) {
-      const reason = `${showPath([key])} is not one of ${knownKeys.join(', ')}; put pillars under "pillars"`;
+    const knownKeys = [...(isMain ? SCOPE_FIELDS[scope.kind] : []), ...PILLAR_SECTIONS];
+    for (const key of orderedKeys(content).filter((candidate) => !knownKeys.includes(candidate))) {
+      const reason = `${describeFieldPath([key])} is not one of ${knownKeys.join(', ')}; put pillars under "pillars"`;
       problems.push({ file, line: lineOf([key]), reason });
     }
     const scopeRecord =
       parsedFile === files[0]
-        ? checked(parsedFile, problems, () => buildScopeRecord(scope, isMain ? content : {}))
+        ? runFileCheck(parsedFile, problems, () => buildScopeRecord(scope, isMain ? content : {}))
         : undefined;
     if (scopeRecord !== undefined) records.push({ record: scopeRecord, file, line: () => undefined });
     if (scopeRecord?.kind === 'collection' && scopeRecord.rule)
-      warn(['rule'], warnAboutRule(scopeRecord.rule));
+      warn(['rule'], getRuleWarnings(scopeRecord.rule));
     if (knownKeys.includes('schemas')) records.push(...buildSchemaRecords(scope, parsedFile, problems));
-    for (const section of SECTIONS) {
-      const pillars = checked(parsedFile, problems, () => sectionOf(content, section), [section]) ?? [];
+    for (const section of PILLAR_SECTIONS) {
+      const pillars =
+        runFileCheck(parsedFile, problems, () => getSectionEntries(content, section), [section]) ?? [];
       for (const [key, form] of pillars) {
-        const path = [section, String(readKey(key))];
-        const name = checked(parsedFile, problems, () => checkPillar(key, form, fileByKey.get(key)), path);
+        const path = [section, String(decodeOutlineKey(key))];
+        const name = runFileCheck(
+          parsedFile,
+          problems,
+          () => checkPillar(key, form, fileByKey.get(key)),
+          path,
+        );
         fileByKey.set(key, file);
         if (name === undefined) continue;
-        warn(path, warnAboutMergeOptions({ name, value: form }));
+        warn(path, getMergeOptionsWarnings({ name, value: form }));
         const record = { kind: 'pillar', scope, name, form, hidden: section === 'hidden' } as const;
         records.push({
           record,
           file,
-          line: (field = []) => lineOf([...path, ...field.map((segment) => String(readKey(segment)))]),
+          line: (field = []) =>
+            lineOf([...path, ...field.map((segment) => String(decodeOutlineKey(segment)))]),
         });
       }
     }
@@ -152,14 +168,14 @@ function buildRecords(
 
 function buildSchemaRecords(
   scope: FileScope,
-  parsedFile: ReadFile,
-  problems: Findings['problems'],
-): PlacedRecord[] {
+  parsedFile: ParsedFile,
+  problems: FileFindings['problems'],
+): LocatedRecord[] {
   const members =
-    checked(parsedFile, problems, () => schemasIn(scope, parsedFile.content), ['schemas']) ?? [];
+    runFileCheck(parsedFile, problems, () => getSchemaEntries(scope, parsedFile.content), ['schemas']) ?? [];
   return members.flatMap(([key, definition]) => {
-    const path = ['schemas', String(readKey(key))];
-    const record = checked(parsedFile, problems, () => readSchema(scope, key, definition), path);
+    const path = ['schemas', String(decodeOutlineKey(key))];
+    const record = runFileCheck(parsedFile, problems, () => parseSchemaEntry(scope, key, definition), path);
     return record === undefined ? [] : { record, file: parsedFile.file, line: () => parsedFile.lineOf(path) };
   });
 }
@@ -170,21 +186,24 @@ function buildSchemaRecords(
  */
 function buildScopeRecord(scope: FileScope, content: ValueObject): FileRecord | undefined {
   if (scope.kind === 'env') return undefined;
-  const declaredFields = entriesOf(content).filter(
-    ([key, value]) => value !== null && key !== 'schemas' && FIELDS[scope.kind].includes(key),
+  const declaredFields = orderedEntries(content).filter(
+    ([key, value]) => value !== null && key !== 'schemas' && SCOPE_FIELDS[scope.kind].includes(key),
   );
   const defaults = scope.kind === 'minion' ? { collections: [] } : { name: scope.id };
   return decodeTree(
     zFileRecord,
-    objectOf([...Object.entries(defaults), ...declaredFields, ...Object.entries(scope)]),
+    toOrderedObject([...Object.entries(defaults), ...declaredFields, ...Object.entries(scope)]),
   ) as FileRecord;
 }
 
 /** @throws ColonnadeError */
-export function sectionOf(content: ValueObject, section: (typeof SECTIONS)[number]): [string, Value][] {
+export function getSectionEntries(
+  content: ValueObject,
+  section: (typeof PILLAR_SECTIONS)[number],
+): [string, Value][] {
   const pillars = content[section] ?? null;
   if (pillars === null) return [];
-  if (hasKeys(pillars)) return entriesOf(pillars);
+  if (isPlainMapping(pillars)) return orderedEntries(pillars);
   throw createRefusal(`${section}: must be a mapping from names to values`);
 }
 
@@ -194,12 +213,12 @@ export function sectionOf(content: ValueObject, section: (typeof SECTIONS)[numbe
  * @throws ColonnadeError
  */
 function checkPillar(key: string, form: Value, definingFile: string | undefined): string {
-  const name = readKey(key);
+  const name = decodeOutlineKey(key);
   if (typeof name !== 'string') throw createRefusal(`the name ${name} is a number; put it in quotes`);
   if (definingFile !== undefined)
-    throw createRefusal(`${showPath([], name)} is already defined in ${definingFile}`);
-  if (canonicalBytes(form).length > LIMITS.valueBytes)
-    throw createRefusal(`${showPath([], name)} is larger than ${LIMITS.valueBytes} bytes`);
+    throw createRefusal(`${describeFieldPath([], name)} is already defined in ${definingFile}`);
+  if (toCanonicalBytes(form).length > LIMITS.valueBytes)
+    throw createRefusal(`${describeFieldPath([], name)} is larger than ${LIMITS.valueBytes} bytes`);
   return decodeTree(zPillarName, name);
 }
 

@@ -1,4 +1,4 @@
-import { DEFAULT_MAX_DELETIONS, int, zMoved, zRepositoryId } from '@colonnade/contracts';
+import { DEFAULT_MAX_DELETIONS, int, zMovedEntries, zRepositoryId } from '@colonnade/contracts';
 import { z } from 'zod';
 
 export const SETTINGS_FILE = 'estate.yaml';
@@ -12,7 +12,7 @@ export const FOLDER_VERSION = 1;
 const zPaths = z.array(z.string()).nullish();
 
 /** The contents of estate.yaml. Before the first pull, it might contain only `not_secret`. */
-export const zSettings = z.strictObject({
+export const zFolderSettings = z.strictObject({
   version: int()
     .refine(
       (version) => version === FOLDER_VERSION,
@@ -25,11 +25,11 @@ export const zSettings = z.strictObject({
   max_deletions: int().optional(),
   not_secret: zPaths,
   drop_generated: zPaths,
-  moved: zMoved.nullish(),
+  moved: zMovedEntries.nullish(),
 });
-export type Settings = z.output<typeof zSettings>;
+export type FolderSettings = z.output<typeof zFolderSettings>;
 
-export const FIRST_SETTINGS = `# "colonnade pull" sets seen. The other settings are yours.
+export const INITIAL_SETTINGS_YAML = `# "colonnade pull" sets seen. The other settings are yours.
 version: ${FOLDER_VERSION}
 max_deletions: ${DEFAULT_MAX_DELETIONS}
 `;

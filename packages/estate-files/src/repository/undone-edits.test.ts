@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { undoesEdits } from './undone-edits.ts';
+import { wouldOverwriteEdits } from './undone-edits.ts';
 
 const wouldOverwrite = (applied?: string, current?: string, pulled?: string, exceptSealed = false) => {
   const text = (fields?: string) => fields && `pillars: {db: {${fields} }}\n`;
-  return undoesEdits('base.yaml', [text(applied), text(current), text(pulled)], { exceptSealed });
+  return wouldOverwriteEdits('base.yaml', [text(applied), text(current), text(pulled)], { exceptSealed });
 };
 
 test('a pull can follow an earlier pull that was never applied', () => {

@@ -1,6 +1,6 @@
-import { entriesOf, isMapping, type Value, valuesIdentical } from '@colonnade/value';
-import { isMarker, tagOf } from '@colonnade/value/outline';
-import { readFile } from './read-file.ts';
+import { isMapping, orderedEntries, type Value, valuesIdentical } from '@colonnade/value';
+import { getMarkerTag, isMarker } from '@colonnade/value/outline';
+import { parseEstateFile } from './read-file.ts';
 
 /** A file or a field as it was last applied, as it is now, and as a pull would leave it. Undefined if it is absent. */
 type Versions<T> = readonly [applied: T | undefined, current: T | undefined, pulled: T | undefined];
@@ -10,13 +10,15 @@ type Versions<T> = readonly [applied: T | undefined, current: T | undefined, pul
  * already has, such as those of an earlier pull, are not overwritten.
  * @param options.exceptSealed ignores a new plain value that is now a secret, which an earlier pull may have written
  */
-export function undoesEdits(
+export function wouldOverwriteEdits(
   file: string,
   [applied, current, pulled]: Versions<string>,
   { exceptSealed = false } = {},
 ): boolean {
   const read = (text: string | undefined) =>
-    text === undefined ? undefined : (readFile(file, text, { problems: [], notes: [] })?.content ?? null);
+    text === undefined
+      ? undefined
+      : (parseEstateFile(file, text, { problems: [], notes: [] })?.content ?? null);
   return wouldOverwrite([read(applied), read(current), read(pulled)], exceptSealed);
 }
 
@@ -39,7 +41,7 @@ function wouldOverwrite([applied, current, pulled]: Versions<Value>, exceptSeale
 }
 
 function isSealed(value: Value): boolean {
-  return tagOf(value) === '!secret' || tagOf(value) === '!sealed';
+  return getMarkerTag(value) === '!secret' || getMarkerTag(value) === '!sealed';
 }
 
 function isSame(a: Value | undefined, b: Value | undefined): boolean {
@@ -47,7 +49,7 @@ function isSame(a: Value | undefined, b: Value | undefined): boolean {
 }
 
 function toMemberMap(value: Value = null): Map<string, Value> | undefined {
-  return isMapping(value) && !isMarker(value) ? new Map(entriesOf(value)) : undefined;
+  return isMapping(value) && !isMarker(value) ? new Map(orderedEntries(value)) : undefined;
 }
 
 function isReordered(a: ReadonlyMap<string, Value>, b: ReadonlyMap<string, Value>): boolean {

@@ -1,9 +1,9 @@
 // Checks a MongoDB's version, topology and limits, and the user's privileges, before the first operation.
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Db, Document } from 'mongodb';
-import { atLogin, ignoreRefusal } from './errors.ts';
+import { ignoreRefusal, waitForLogin } from './errors.ts';
 import type { MongoOptions } from './options.ts';
-import { readPrivileges } from './privileges.ts';
+import { comparePrivileges } from './privileges.ts';
 import type { RoleCommand } from './roles.ts';
 
 /** MongoDB 5.0, which allows `$` in the names of nested fields. */
@@ -16,7 +16,7 @@ const DOCUMENT_BYTES = 16 * 1024 * 1024;
  */
 export async function checkServer(db: Db, options: MongoOptions, role?: RoleCommand): Promise<void> {
   // The driver connects automatically only once, so it would stay closed if the server was down at first use.
-  await atLogin(db.client.connect());
+  await waitForLogin(db.client.connect());
   const hello = await db.command({ hello: 1 });
   const { onWarning, user } = options;
   if (onWarning !== undefined) {
@@ -50,7 +50,7 @@ function listRisks({ arbiters = [], hosts = [], maxBsonObjectSize }: Document, i
 }
 
 async function checkPrivileges(db: Db, user: string, role: RoleCommand): Promise<string[]> {
-  const { missing = [] } = (await readPrivileges(db, role).catch(ignoreRefusal)) ?? {};
+  const { missing = [] } = (await comparePrivileges(db, role).catch(ignoreRefusal)) ?? {};
   if (missing.length === 0) return [];
   const groups = Array.from(
     Map.groupBy(missing, ({ actions }) => actions.join(', ')),

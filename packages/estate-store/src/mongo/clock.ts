@@ -2,14 +2,14 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/traces.ts';
 import type { ClaimMarks } from '../rules/claims.ts';
-import type { ReadClock as AnyClock } from '../rules/clock.ts';
-import { checkNotNewer, REVIEW_STEP } from '../rules/schema-number.ts';
+import type { ClockState as AnyClock } from '../rules/clock.ts';
+import { assertSchemaSupported, REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection, Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
 /** Every MongoDB writer updates the clock, so state that all writers must respect is stored in the same document. */
-export type ReadClock = AnyClock & ClaimMarks & { closedKids: readonly string[]; hasReviews: boolean };
+export type MongoClockState = AnyClock & ClaimMarks & { closedKids: readonly string[]; hasReviews: boolean };
 
 /**
  * Reads the clock in a session. As a transaction's first read, this fixes the transaction's snapshot.
@@ -18,7 +18,7 @@ export type ReadClock = AnyClock & ClaimMarks & { closedKids: readonly string[];
 export async function readClock(
   tables: Tables,
   queryOptions: { session: ClientSession },
-): Promise<ReadClock> {
+): Promise<MongoClockState> {
   return toClock(await tables.meta.findOne({ _id: 'clock' }, queryOptions));
 }
 
@@ -26,7 +26,7 @@ export async function readClock(
  * Reads the clock the way that single records are read: confirmed by a majority, but without asking it again.
  * @throws ColonnadeError
  */
-export async function readConfirmedClock({ tables, limit }: Connection): Promise<ReadClock> {
+export async function readConfirmedClock({ tables, limit }: Connection): Promise<MongoClockState> {
   return toClock(await tables.meta.findOne({ _id: 'clock' }, limit));
 }
 
@@ -35,15 +35,15 @@ export async function readConfirmedClock({ tables, limit }: Connection): Promise
  * still the primary.
  * @throws ColonnadeError `unavailable`, also when there is no estate yet
  */
-export async function readNewestClock({ tables, limit }: Connection): Promise<ReadClock> {
+export async function readNewestClock({ tables, limit }: Connection): Promise<MongoClockState> {
   const options = { readConcern: { level: 'linearizable' }, ...limit } as const;
   return toClock(await tables.meta.findOne({ _id: 'clock' }, options));
 }
 
-function toClock(raw: unknown): ReadClock {
+function toClock(raw: unknown): MongoClockState {
   if (raw === null) throw new ColonnadeError('unavailable', 'the database holds no estate yet');
   const document = raw as ClockDocument;
-  checkNotNewer(document.schema_version, SCHEMA_VERSION);
+  assertSchemaSupported(document.schema_version, SCHEMA_VERSION);
   if (document.schema_version < SCHEMA_VERSION) {
     throw new ColonnadeError(
       'unavailable',
@@ -57,13 +57,13 @@ function toClock(raw: unknown): ReadClock {
     claimedTick: toNumber(document.claimed_tick ?? 0),
     linkedTick: toNumber(document.linked_tick ?? 0),
     closedKids: document.closed_kids ?? [],
-    hasReviews: document.schema_version >= SCHEMA_VERSION + REVIEW_STEP,
+    hasReviews: document.schema_version >= SCHEMA_VERSION + REVIEWS_SCHEMA_OFFSET,
   };
 }
 
 /**
  * Whether `clock` is at least as new as `other`. Clocks of different incarnations cannot be compared, and always pass.
  */
-export function isAsNew(clock: Clock, other: Clock): boolean {
+export function isAtLeastAsNew(clock: Clock, other: Clock): boolean {
   return clock.incarnation !== other.incarnation || clock.tick >= other.tick;
 }

@@ -4,7 +4,7 @@ import { ignoreRefusal } from './errors.ts';
 /**
  * Returns the disk space of the primary, or undefined if the role lacks `dbStats` or a hosted server hides the sizes.
  */
-export async function readDisk({ db, limit }: Connection) {
+export async function readDiskSpace({ db, limit }: Connection) {
   const stats = await db.command({ dbStats: 1, ...limit }).catch(ignoreRefusal);
   const [usedBytes, totalBytes] = [Number(stats?.fsUsedSize), Number(stats?.fsTotalSize)];
   return usedBytes >= 0 && totalBytes > 0 ? { freeBytes: totalBytes - usedBytes, totalBytes } : undefined;

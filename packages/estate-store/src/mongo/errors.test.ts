@@ -9,7 +9,13 @@ import {
   MongoServerError,
   MongoServerSelectionError,
 } from 'mongodb';
-import { duplicateKeyFields, isConflict, isWorthRetrying, outdated, toMongoStoreError } from './errors.ts';
+import {
+  getDuplicateKeyFields,
+  isConflict,
+  isRetryable,
+  staleReadError,
+  toMongoStoreError,
+} from './errors.ts';
 
 /** The error that the driver throws when it loses the primary during `insertMany`. */
 const bulkNetworkError = new MongoBulkWriteError(
@@ -62,17 +68,19 @@ test('neither the message nor the cause quotes what the server said about a docu
 
 test('distinguishes retryable errors from permanent ones', () => {
   const transient = { errorLabels: ['TransientTransactionError'] };
-  for (const error of [serverError(112, transient), serverError(11601), outdated(), bulkNetworkError])
-    assert.ok(isWorthRetrying(error));
+  for (const error of [serverError(112, transient), serverError(11601), staleReadError(), bulkNetworkError])
+    assert.ok(isRetryable(error));
   for (const error of [serverError(11000), new ColonnadeError('unavailable', 'x'), undefined]) {
-    assert.ok(!isWorthRetrying(error));
+    assert.ok(!isRetryable(error));
   }
   assert.ok(isConflict(serverError(112)) && !isConflict(serverError(11000)));
 });
 
 test('a duplicate key error identifies its index', () => {
   const keyPattern = { pid: 1 };
-  assert.deepEqual(duplicateKeyFields(serverError(11000, { keyPattern })), ['pid']);
-  assert.deepEqual(duplicateKeyFields(new MongoServerError({ code: new Int32(11000), keyPattern })), ['pid']);
-  assert.equal(duplicateKeyFields(serverError(112)), undefined);
+  assert.deepEqual(getDuplicateKeyFields(serverError(11000, { keyPattern })), ['pid']);
+  assert.deepEqual(getDuplicateKeyFields(new MongoServerError({ code: new Int32(11000), keyPattern })), [
+    'pid',
+  ]);
+  assert.equal(getDuplicateKeyFields(serverError(112)), undefined);
 });

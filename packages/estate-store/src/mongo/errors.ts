@@ -11,7 +11,7 @@ const LOCK_TIMEOUT = 24;
 /** The operation's session was killed, for example by another writer that had waited too long. */
 const INTERRUPTED = 11601;
 
-export const OTHER_INDEX =
+export const INDEX_CONFLICT_MESSAGE =
   "another program's index has different options and conflicts with one of Colonnade's: ask its owner to change it, or choose another database";
 
 /** TransactionTooLarge, TransactionTooLargeForCache. */
@@ -20,7 +20,7 @@ const NO_SUCH_TRANSACTION = 251;
 const LIFETIME_EXCEEDED = 290;
 const ABORTED_CODES = [NO_SUCH_TRANSACTION, LIFETIME_EXCEEDED];
 
-export const TOO_MUCH =
+export const TRANSACTION_TOO_LARGE_MESSAGE =
   "the change is too large for one MongoDB transaction, so nothing was written: import it in smaller parts, or raise MongoDB's cache size and transactionLifetimeLimitSeconds";
 
 /** Server error codes (from MongoDB's error_codes.yml) that a retry cannot fix, and the errors that they map to. */
@@ -42,12 +42,14 @@ const ERRORS_BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
     },
   ],
   [73, { code: 'misconfigured', message: 'the database or collection name is invalid' }],
-  [85, { code: 'misconfigured', message: OTHER_INDEX }],
-  [86, { code: 'misconfigured', message: OTHER_INDEX }],
+  [85, { code: 'misconfigured', message: INDEX_CONFLICT_MESSAGE }],
+  [86, { code: 'misconfigured', message: INDEX_CONFLICT_MESSAGE }],
   [10334, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
   [17419, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
   [17420, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
-  ...TOO_LARGE_CODES.map((code) => [code, { code: 'too_large', message: TOO_MUCH }] as const),
+  ...TOO_LARGE_CODES.map(
+    (code) => [code, { code: 'too_large', message: TRANSACTION_TOO_LARGE_MESSAGE }] as const,
+  ),
   [DUPLICATE_KEY, { code: 'already_exists', message: 'a record with this key already exists' }],
 ]);
 
@@ -150,7 +152,7 @@ export function isConflict(error: unknown): boolean {
 }
 
 /** Whether the server ended the transaction mid-operation because it was too old. The driver does not retry this. */
-export function isOverdue(error: unknown): boolean {
+export function isLifetimeExceeded(error: unknown): boolean {
   return getErrorCode(error) === LIFETIME_EXCEEDED;
 }
 
@@ -160,7 +162,7 @@ export function isAborted(error: unknown): boolean {
 }
 
 /** Returns the fields of the unique index that an insert violated, or undefined for any other error. */
-export function duplicateKeyFields(error: unknown): readonly string[] | undefined {
+export function getDuplicateKeyFields(error: unknown): readonly string[] | undefined {
   if (getErrorCode(error) !== DUPLICATE_KEY) return undefined;
   return Object.keys((error as { keyPattern?: object }).keyPattern ?? {});
 }
@@ -179,7 +181,7 @@ export const isUnauthorized = (error: unknown): boolean => getErrorCode(error) =
 export const isLoginRefused = (error: unknown): boolean => getErrorCode(error) === AUTHENTICATION_FAILED;
 
 /** Waits for a client to connect, and gives Atlas's refusal the code that MongoDB's own would have. */
-export async function atLogin(connecting: Promise<unknown>): Promise<void> {
+export async function waitForLogin(connecting: Promise<unknown>): Promise<void> {
   await connecting.catch((error: unknown) => {
     throw getErrorCode(error) === ATLAS_ERROR ? new MongoServerError({ code: AUTHENTICATION_FAILED }) : error;
   });
@@ -197,19 +199,19 @@ const STALE_READ = Symbol('outdated');
  * The error for a read that missed an acknowledged write. This can happen on a primary that does not know it has been
  * replaced.
  */
-export function outdated(): ColonnadeError {
+export function staleReadError(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the database returned stale data: try again', {
     cause: STALE_READ,
   });
 }
 
 /** The error for a write that may or may not have taken place. */
-export function undecided(cause?: unknown): ColonnadeError {
+export function unconfirmedWriteError(cause?: unknown): ColonnadeError {
   const message =
     'the database did not confirm the write, but may have applied it: check before you repeat it';
   return new ColonnadeError('unavailable', message, { cause });
 }
 
-export function isWorthRetrying(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   return isTransient(error) || (error instanceof ColonnadeError && error.cause === STALE_READ);
 }

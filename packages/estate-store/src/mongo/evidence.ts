@@ -1,10 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '../port.ts';
-import type { StateReads } from '../reads/minion-states.ts';
+import type { MinionStateReads } from '../reads/minion-states.ts';
 import type { Connection } from './connection.ts';
-import { addEvidence } from './schema.ts';
+import { addEvidenceCollections } from './schema.ts';
 
-type EvidenceStore = StateReads & Pick<EstateStore, 'noteMinions'>;
+type EvidenceStore = MinionStateReads & Pick<EstateStore, 'noteMinions'>;
 
 /** Until the user's role covers the evidence about minions, reads find nothing and writes are put off. */
 export function guardEvidence(
@@ -15,7 +15,7 @@ export function guardEvidence(
   const findNothing = async (keys: readonly unknown[]) => keys.map(() => undefined);
   return {
     async canKeepEvidence() {
-      rights.toEvidence = await connection.use(() => addEvidence(connection.db));
+      rights.toEvidence = await connection.use(() => addEvidenceCollections(connection.db));
       return rights.toEvidence;
     },
     getMinionStates: (incarnation, minions) =>

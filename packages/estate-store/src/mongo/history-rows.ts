@@ -2,7 +2,7 @@ import type { Document } from 'mongodb';
 import type { HistoryRows, VersionSource } from '../records/history-rows.ts';
 import type { Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
-import { filterOf, toRow } from './queries.ts';
+import { buildFilter, toRow } from './queries.ts';
 import { INDEX, IS_RELOCATION } from './schema.ts';
 
 /** If pillars average fewer versions than this, a plain scan finds a page of them. */
@@ -46,12 +46,12 @@ export function createHistoryRows({ versions, pillars }: Tables, queryOptions: o
         sort: { tick: -1, pid: 1 },
         projection: NO_VALUE,
       } as const;
-      const query: Document = { ...filter, ...filterOf('marks', where), ...cursorFilter };
+      const query: Document = { ...filter, ...buildFilter('marks', where), ...cursorFilter };
       return (await versions.find(query, options).toArray()).map((document) => toRow('marks', document));
     },
     async findLater(source, field, above) {
       const { filter, hint } = buildSourceQuery(source, field === 'tick');
-      const $match = { ...filter, ...filterOf('marks', { [field]: { above } }) };
+      const $match = { ...filter, ...buildFilter('marks', { [field]: { above } }) };
       const groups = await aggregate(hint, { $match }, { $group: { _id: '$pid', tick: { $min: '$tick' } } });
       return groups.map(({ _id, tick }) => ({ pid: _id, tick: toNumber(tick) }));
     },
@@ -60,7 +60,7 @@ export function createHistoryRows({ versions, pillars }: Tables, queryOptions: o
       const direction = order === 'first' ? 1 : -1;
       const groups = await aggregate(
         INDEX.version,
-        { $match: filterOf('marks', { pid: pids, tick: { upTo } }) },
+        { $match: buildFilter('marks', { pid: pids, tick: { upTo } }) },
         { $sort: { pid: direction, tick: direction } },
         { $group: { _id: '$pid', end: { $first: '$$ROOT' } } },
         { $project: { end: NO_VALUE } },
@@ -68,7 +68,7 @@ export function createHistoryRows({ versions, pillars }: Tables, queryOptions: o
       return groups.map(({ end }) => toRow('marks', end));
     },
     findDeletions: ({ name, after, limit }) =>
-      readPids(filterOf('marks', { op: 'delete', pid: { above: after }, name }), INDEX.deletion, limit),
+      readPids(buildFilter('marks', { op: 'delete', pid: { above: after }, name }), INDEX.deletion, limit),
     async findStanding(pillarenv) {
       // Another program's pillars have no pid until they are adopted.
       const options = { ...queryOptions, hint: INDEX.pillarEnv, projection: ONLY_PID };

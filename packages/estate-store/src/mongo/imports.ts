@@ -1,20 +1,25 @@
 import type { ResolvedTarget } from '@colonnade/contracts';
 import { type Document, Long, ObjectId } from 'mongodb';
-import { estateChanged, type ImportChange, packChanges, type Staged } from '../mutations/import.ts';
-import { type PackedMutation, packMutation, pillarValueOf } from '../mutations/mutations.ts';
+import {
+  estateChangedError,
+  type ImportChange,
+  packChanges,
+  type StagedImport,
+} from '../mutations/import.ts';
+import { getPillarValue, type PackedMutation, packMutation } from '../mutations/mutations.ts';
 import { checkTarget } from '../mutations/pillars.ts';
 import type { PillarDraft, Tx } from '../mutations/tx.ts';
-import { packText, readText } from '../records/text.ts';
-import { kidOf } from '../rules/key-use.ts';
-import { minionCursor } from '../rules/page.ts';
-import { checkMinionTarget, checkPidUnused, neededTarget } from '../rules/pillar-target.ts';
+import { packText, unpackText } from '../records/text.ts';
+import { getKid } from '../rules/key-use.ts';
+import { toMinionKey } from '../rules/page.ts';
+import { checkMinionTarget, checkPidUnused, getRequiredTarget } from '../rules/pillar-target.ts';
 import type { Connection } from './connection.ts';
 import { fromPillar, type ImportDocument, toNumber } from './documents.ts';
-import { duplicateKeyFields } from './errors.ts';
+import { getDuplicateKeyFields } from './errors.ts';
 import { putMinions } from './put-minions.ts';
 import { INDEX } from './schema.ts';
-import { fieldsToUnset, packStoredValue, readStoredValue, type StoredValue } from './stored-value.ts';
-import { flush, type Group } from './transaction.ts';
+import { getFieldsToUnset, packStoredValue, readStoredValue, type StoredValue } from './stored-value.ts';
+import { flushAppended, type TransactionGroup } from './transaction.ts';
 
 /** The number of staged documents applied per step. Only one step is held in memory at a time. */
 const BATCH_SIZE = 500;
@@ -48,7 +53,7 @@ export async function stageImport(
   const offset = toNumber(header?.staged ?? 0) - packed.length;
   const documents = packed.map((packedChange, i) => {
     const change = toDocument(packedChange, changes[i] as ImportChange);
-    const kid = kidOf(pillarValueOf(changes[i] as ImportChange) ?? null);
+    const kid = getKid(getPillarValue(changes[i] as ImportChange) ?? null);
     const kidField = kid === undefined ? {} : { kid };
     return { _id: new ObjectId(), import_id: id, seq: offset + i + 1, change, ...kidField } as ImportDocument;
   });
@@ -70,14 +75,14 @@ function toDocument(
 
 /** A move or restore has its value as text, because BSON's types would not survive JSON. */
 function fromBody(change: PackedMutation): PackedMutation {
-  const repack = (text: unknown) => packStoredValue(readText(text as string));
+  const repack = (text: unknown) => packStoredValue(unpackText(text as string));
   if (change.kind === 'pillar.move') return { ...change, value: repack(change.value) };
   if (change.kind !== 'pillar.restore') return change;
   return { ...change, record: { ...change.record, value: repack(change.record.value) } };
 }
 
 /** Gives access to the staged changes, so that they can be applied in one transaction. */
-export function stagedImport(group: Group, id: string): Staged {
+export function createStagedImport(group: TransactionGroup, id: string): StagedImport {
   const { tables, within } = group;
   const rowOptions = { ...within, hint: INDEX.importRow };
   async function* readChanges(condition: Document): AsyncGenerator<Document[]> {
@@ -112,7 +117,7 @@ export function stagedImport(group: Group, id: string): Staged {
       for await (const changes of readChanges({ 'change.body': { $exists: false } })) {
         await createPillars(group, tx, changes as StagedCreate[], targets);
         await updatePillars(group, tx, changes as StagedUpdate[]);
-        await flush(group);
+        await flushAppended(group);
       }
     },
     forget: async () => void (await tables.imports.deleteOne({ import_id: id, seq: 0 }, rowOptions)),
@@ -120,7 +125,7 @@ export function stagedImport(group: Group, id: string): Staged {
 }
 
 async function createPillars(
-  { tables, within, appended }: Group,
+  { tables, within, appended }: TransactionGroup,
   tx: Tx,
   changes: readonly StagedCreate[],
   targets: Set<string>,
@@ -139,7 +144,7 @@ async function createPillars(
   try {
     await tables.pillars.insertMany(documents, within);
   } catch (error) {
-    throw duplicateKeyFields(error) === undefined ? error : estateChanged();
+    throw getDuplicateKeyFields(error) === undefined ? error : estateChangedError();
   }
   for (const { _id, ...rest } of documents) {
     appended.versions.push({ ...rest, op: 'create', purged: false } as never);
@@ -157,9 +162,9 @@ async function checkTargets(
 ): Promise<void> {
   const minions = new Set<string>();
   for (const target of targets) {
-    const requiredTarget = neededTarget(target);
+    const requiredTarget = getRequiredTarget(target);
     const key = `${target.tgtType}:${target.tgtId}:${target.pillarenv}`;
-    if (requiredTarget?.kind === 'minion') minions.add(minionCursor(requiredTarget));
+    if (requiredTarget?.kind === 'minion') minions.add(toMinionKey(requiredTarget));
     else if (!checkedKeys.has(key)) {
       await checkTarget(tx, target, { newSince: tx.tick });
       checkedKeys.add(key);
@@ -170,7 +175,7 @@ async function checkTargets(
 }
 
 async function updatePillars(
-  { tables, within, appended }: Group,
+  { tables, within, appended }: TransactionGroup,
   tx: Tx,
   changes: readonly StagedUpdate[],
 ): Promise<void> {
@@ -183,18 +188,18 @@ async function updatePillars(
     const expected = expectTick === undefined ? {} : { tick: Long.fromNumber(toNumber(expectTick)) };
     const change = {
       $set: { ...value, is_secret: isSecret, ...updateMetadata },
-      $unset: fieldsToUnset(value),
+      $unset: getFieldsToUnset(value),
     };
     return { updateOne: { filter: { pid, ...expected }, update: change as object, hint: INDEX.pillarPid } };
   });
   const { matchedCount } = await tables.pillars.bulkWrite(operations, within);
-  if (Number(matchedCount) !== updates.length) throw estateChanged();
+  if (Number(matchedCount) !== updates.length) throw estateChangedError();
   const options = { ...within, hint: INDEX.pillarPid };
   const documents = await tables.pillars.find({ pid: { $in: [...values.keys()] } }, options).toArray();
   for (const { _id, ...document } of documents) {
     const stored = values.get(document.pid) as StoredValue;
     const rest = Object.entries(document).filter(
-      ([field]) => !Object.hasOwn(fieldsToUnset({} as never), field),
+      ([field]) => !Object.hasOwn(getFieldsToUnset({} as never), field),
     );
     appended.versions.push({ ...Object.fromEntries(rest), ...stored, op: 'update', purged: false } as never);
     tx.change(`scope:${document.pillarenv}`);

@@ -1,8 +1,8 @@
 import { openConnection } from './connection.ts';
-import { atLogin, ignoreRefusal, isLoginRefused } from './errors.ts';
+import { ignoreRefusal, isLoginRefused, waitForLogin } from './errors.ts';
 import type { MongoOptions } from './options.ts';
 import { findForeignUse } from './ownership.ts';
-import { readPrivileges } from './privileges.ts';
+import { comparePrivileges } from './privileges.ts';
 import type { RoleCommand } from './roles.ts';
 
 export type MongoInspection = {
@@ -27,9 +27,9 @@ export async function inspectMongo(
 ): Promise<MongoInspection | undefined> {
   await using connection = openConnection(options);
   // `use` reports all other connection errors.
-  if (await atLogin(connection.client.connect()).catch(isLoginRefused)) return undefined;
+  if (await waitForLogin(connection.client.connect()).catch(isLoginRefused)) return undefined;
   return await connection.use(async () => {
-    const { roles, missing } = await readPrivileges(connection.db, requiredRole);
+    const { roles, missing } = await comparePrivileges(connection.db, requiredRole);
     const missingPrivileges = missing.flatMap(({ on, actions }) =>
       actions.map((action) => `${action} on ${on}`),
     );

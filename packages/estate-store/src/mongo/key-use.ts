@@ -1,24 +1,24 @@
-import { splitOrder } from '@colonnade/contracts';
+import { splitKeyOrder } from '@colonnade/contracts';
 import type { Collection, Document } from 'mongodb';
 import { Long } from 'mongodb';
-import { type KeyWrites, type RewrapProgress, SEALED_BYTES, type SealedRow } from '../port-keys.ts';
+import { type KeyWrites, type RewrapProgress, SEALED_PAGE_BYTES, type SealedRow } from '../port-keys.ts';
 import { packText } from '../records/text.ts';
-import { stillUsed } from '../rules/key-use.ts';
-import { openSealedCursor, writeSealedCursor } from '../rules/sealed-cursor.ts';
+import { keyInUseError } from '../rules/key-use.ts';
+import { formatSealedCursor, parseSealedCursor } from '../rules/sealed-cursor.ts';
 import type { ClockDocument, RewrapDocument, Tables } from './connection.ts';
 import { toPillar } from './documents.ts';
-import { fillInKids, INDEX, NO_KID } from './schema.ts';
+import { backfillKids, INDEX, NO_KID } from './schema.ts';
 import { packStoredValue } from './stored-value.ts';
-import { flush, type Group } from './transaction.ts';
+import { flushAppended, type TransactionGroup } from './transaction.ts';
 
 type QueryOptions = object;
 
 const COUNT_STEP = 20_000;
 
 /** Fills in the key ID of secrets that another program stored without one. */
-export async function fillIn(tables: Tables, queryOptions: QueryOptions): Promise<void> {
+export async function backfillAllKids(tables: Tables, queryOptions: QueryOptions): Promise<void> {
   for (const table of [tables.pillars, tables.versions])
-    await fillInKids(table as unknown as Collection<Document>, queryOptions);
+    await backfillKids(table as unknown as Collection<Document>, queryOptions);
 }
 
 /** @param step the maximum number of index entries per query, so that no query times out in a large estate */
@@ -27,7 +27,7 @@ export async function countKeyUse(
   queryOptions: QueryOptions,
   step = COUNT_STEP,
 ): Promise<ReadonlyMap<string, number>> {
-  await fillIn(tables, queryOptions);
+  await backfillAllKids(tables, queryOptions);
   const counts = new Map<string, number>();
   const add = (kid: string, count: number) => {
     if (count > 0) counts.set(kid, (counts.get(kid) ?? 0) + count);
@@ -76,7 +76,7 @@ export async function listSealed(
   kid: string,
   { after, limit }: { after: string | undefined; limit: number },
 ): Promise<{ rows: SealedRow[]; next: string | undefined }> {
-  const { table, pid, tick } = openSealedCursor(after);
+  const { table, pid, tick } = parseSealedCursor(after);
   const collection = tables[table] as unknown as Collection<Document>;
   // The range lets the index seek to the position, and the `$or` makes the condition exact.
   const filter = {
@@ -93,11 +93,11 @@ export async function listSealed(
   for await (const document of cursor) {
     const { pid: rowPid, tgtType, tgtId, pillarenv, name, value, tick: rowTick } = toPillar(document);
     bytes += packText(value).length;
-    if (rows.length > 0 && bytes > SEALED_BYTES) return { rows, next: writeSealedCursor(table, last) };
-    rows.push({ pid: rowPid, tgtType, tgtId, pillarenv, name, value: splitOrder(value).value });
+    if (rows.length > 0 && bytes > SEALED_PAGE_BYTES) return { rows, next: formatSealedCursor(table, last) };
+    rows.push({ pid: rowPid, tgtType, tgtId, pillarenv, name, value: splitKeyOrder(value).value });
     last = { pid: rowPid, tick: rowTick };
   }
-  return { rows, next: writeSealedCursor(table, rows.length < limit ? undefined : last) };
+  return { rows, next: formatSealedCursor(table, rows.length < limit ? undefined : last) };
 }
 
 /**
@@ -105,12 +105,12 @@ export async function listSealed(
  * which reports only a document count, so the matching swaps are looked up first.
  */
 export async function swapSealed(
-  group: Group,
+  group: TransactionGroup,
   swaps: Parameters<KeyWrites['swapSealed']>[0],
 ): Promise<number> {
   if (swaps.length === 0) return 0;
   // An earlier write of the same transaction may have appended a version with one of the values.
-  await flush(group);
+  await flushAppended(group);
   const { tables, within: queryOptions } = group;
   const before = swaps.map(({ pid, from }) => {
     const { value = null, value_json = null }: Document = packStoredValue(from);
@@ -138,8 +138,8 @@ export async function swapSealed(
 }
 
 /** Like every write, this runs in a transaction that updates the clock, so it cannot race with another write. */
-export async function closeKids(group: Group, kids: readonly string[]): Promise<void> {
-  await flush(group);
+export async function closeKids(group: TransactionGroup, kids: readonly string[]): Promise<void> {
+  await flushAppended(group);
   const { tables, within: queryOptions, clock } = group;
   for (const kid of kids.filter((candidate) => !clock.closedKids.includes(candidate))) {
     const sealedFilter = { is_secret: true, kid };
@@ -147,7 +147,7 @@ export async function closeKids(group: Group, kids: readonly string[]): Promise<
       (await tables.pillars.findOne(sealedFilter, { ...queryOptions, hint: INDEX.sealed })) ??
       (await tables.versions.findOne(sealedFilter, { ...queryOptions, hint: INDEX.sealed })) ??
       (await tables.imports.findOne({ kid }, { ...queryOptions, hint: INDEX.importKid }));
-    if (document !== null) throw stillUsed(kid);
+    if (document !== null) throw keyInUseError(kid);
   }
   await tables.meta.updateOne({ _id: 'clock' }, { $set: { closed_kids: [...kids] } }, queryOptions);
   group.clock = { ...clock, closedKids: kids };

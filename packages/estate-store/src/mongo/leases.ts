@@ -4,7 +4,7 @@ import type { Lease } from '../records/traces.ts';
 import { checkFence, checkTtl } from '../rules/lease.ts';
 import type { LeaseDocument } from './documents.ts';
 import { INDEX } from './schema.ts';
-import { flush, type Group } from './transaction.ts';
+import { flushAppended, type TransactionGroup } from './transaction.ts';
 
 /**
  * Takes or renews a lease, using the server's clock. A holder that renews in time keeps its fence. Taking an expired
@@ -52,12 +52,12 @@ export async function releaseLease(
  * @throws ColonnadeError `conflict` if the fence is outdated, in which case nothing is dropped
  */
 export async function dropOutbox(
-  group: Group,
+  group: TransactionGroup,
   { tick, index }: Parameters<EstateStore['dropOutbox']>[0],
   lease: Parameters<EstateStore['dropOutbox']>[1],
 ): Promise<void> {
   const { tables, within: queryOptions } = group;
-  await flush(group);
+  await flushAppended(group);
   const upTo = Long.fromNumber(tick);
   const published = { $or: [{ tick: { $lt: upTo } }, { tick: upTo, index: { $lte: index } }] };
   await tables.outbox.deleteMany(

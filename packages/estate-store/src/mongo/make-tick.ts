@@ -2,24 +2,24 @@ import { Long, ObjectId } from 'mongodb';
 import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey } from '../records/traces.ts';
-import { checkBasis, claimsOf, markClaims } from '../rules/claims.ts';
-import { MAX_CHANGED } from '../rules/clock.ts';
-import { createPillars } from './pillars.ts';
+import { checkBasis, getClaimsToStore, updateClaimMarks } from '../rules/claims.ts';
+import { MAX_CHANGED_KEYS } from '../rules/clock.ts';
+import { createPillarWriter } from './pillars.ts';
 import { createRows } from './rows.ts';
-import { isEvidence } from './table-names.ts';
-import type { Group } from './transaction.ts';
+import { isEvidenceTable } from './table-names.ts';
+import type { TransactionGroup } from './transaction.ts';
 
 /**
  * Adapts the open transaction to the interface that mutations use. Each tick's changes and events are appended to the
  * group.
  */
-export function createTransaction(group: Group): Transaction {
+export function createTransaction(group: TransactionGroup): Transaction {
   const baseRows = createRows(group.tables, group.within);
   const rows: typeof baseRows = {
     ...baseRows,
     // A refused operation would abort the transaction that deletes a minion or a master.
     async delete(table, key) {
-      if (group.rights.toEvidence || !isEvidence(table)) await baseRows.delete(table, key);
+      if (group.rights.toEvidence || !isEvidenceTable(table)) await baseRows.delete(table, key);
     },
   };
   const { incarnation } = group.clock;
@@ -41,13 +41,13 @@ export function createTransaction(group: Group): Transaction {
         atMs,
         change: markChanged,
         rows,
-        pillars: createPillars(group, { tick, by, atMs }),
+        pillars: createPillarWriter(group, { tick, by, atMs }),
       });
       const storedTick = Long.fromNumber(tick);
-      const claims = claimsOf(basis);
-      if (claims.length > 0) group.clock = { ...group.clock, ...markClaims(group.clock, claims, tick) };
+      const claims = getClaimsToStore(basis);
+      if (claims.length > 0) group.clock = { ...group.clock, ...updateClaimMarks(group.clock, claims, tick) };
       // A list this long would be reported as `baseRows` anyway, and might not fit in one document.
-      if (changedKeys.size > MAX_CHANGED) group.clock = { ...group.clock, changesFloor: tick };
+      if (changedKeys.size > MAX_CHANGED_KEYS) group.clock = { ...group.clock, changesFloor: tick };
       else if (changedKeys.size + claims.length > 0)
         appended.changes.push({
           _id: new ObjectId(),
@@ -69,7 +69,7 @@ export function createTransaction(group: Group): Transaction {
 }
 
 /** Includes the claims of earlier batches in this transaction, which are not stored yet. */
-async function readClaims({ tables, within, appended }: Group, since: number): Promise<string[]> {
+async function readClaims({ tables, within, appended }: TransactionGroup, since: number): Promise<string[]> {
   const stored = await tables.changes
     .find({ tick: { $gt: Long.fromNumber(since) } }, { ...within, projection: { claims: 1 } })
     .toArray();

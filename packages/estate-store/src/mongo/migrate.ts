@@ -3,13 +3,20 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { Long } from 'mongodb';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
-import { checkNotNewer } from '../rules/schema-number.ts';
+import { assertSchemaSupported } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection } from './connection.ts';
 import { addHistoryIndexes } from './history-indexes.ts';
 import { acquireMigrationLock } from './migration-lock.ts';
 import { findForeignUse } from './ownership.ts';
-import { addCollections, addEvidence, addIndexes, INDEX, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
-import type { Group } from './transaction.ts';
+import {
+  addCollections,
+  addEvidenceCollections,
+  addIndexes,
+  INDEX,
+  MIGRATIONS,
+  SCHEMA_VERSION,
+} from './schema.ts';
+import type { TransactionGroup } from './transaction.ts';
 
 const LOCK_POLL_MS = 100;
 
@@ -33,7 +40,7 @@ export async function migrate(connection: Connection, options: MigrateOptions): 
   await addCollections(connection.db);
   await addIndexes(connection.db);
   await addHistoryIndexes(connection.db);
-  connection.rights.toEvidence = await addEvidence(connection.db);
+  connection.rights.toEvidence = await addEvidenceCollections(connection.db);
 }
 
 async function runMigrations(connection: Connection, options: MigrateOptions): Promise<void> {
@@ -63,7 +70,7 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
   }
   const clock = documents.find(({ _id }) => _id === 'clock') as ClockDocument | undefined;
   if (clock !== undefined) {
-    checkNotNewer(clock.schema_version, SCHEMA_VERSION);
+    assertSchemaSupported(clock.schema_version, SCHEMA_VERSION);
     return clock.schema_version;
   }
   const foreignUse = await findForeignUse(connection, options.overForeignPillars);
@@ -72,7 +79,7 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
 }
 
 /** Invalidates all caches and leases from before a restore. */
-export async function renewIncarnation({ tables, within, clock }: Group): Promise<void> {
+export async function renewIncarnation({ tables, within, clock }: TransactionGroup): Promise<void> {
   const tick = Long.fromNumber(clock.tick + INCARNATION_JUMP);
   const renewed = { incarnation: randomUUID(), tick, changes_floor: tick };
   await tables.changes.deleteMany({ tick: { $lte: tick } }, within);

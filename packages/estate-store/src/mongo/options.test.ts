@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { MongoClient } from 'mongodb';
-import { clientOptions } from './options.ts';
+import { buildClientOptions } from './options.ts';
 
 const baseOptions = { url: 'mongodb://a:1,b:2/?replicaSet=rs0', database: 'colonnade' };
 
 test('writes are durable on a majority, and every wait has a timeout', () => {
-  const options = clientOptions(baseOptions);
+  const options = buildClientOptions(baseOptions);
   assert.deepEqual(options.writeConcern, { w: 'majority', journal: true, wtimeoutMS: 5000 });
   assert.deepEqual(options.readConcern, { level: 'majority' });
   assert.equal(options.readPreference, 'primary');
@@ -23,7 +23,7 @@ test('writes are durable on a majority, and every wait has a timeout', () => {
 
 test('passes on the user and password, and enables TLS', () => {
   const tls = { caFile: '/ca.pem', certificateKeyFile: '/me.pem' };
-  const options = clientOptions({ ...baseOptions, user: 'u', password: 'p', tls });
+  const options = buildClientOptions({ ...baseOptions, user: 'u', password: 'p', tls });
   assert.deepEqual(options.auth, { username: 'u', password: 'p' });
   assert.equal(options.authSource, 'admin');
   assert.equal(options.tls, true);
@@ -43,7 +43,7 @@ test('rejects a URL that weakens a guarantee or contains a password, without quo
   ];
   for (const url of invalidUrls) {
     assert.throws(
-      () => clientOptions({ ...baseOptions, url }),
+      () => buildClientOptions({ ...baseOptions, url }),
       (error) => {
         assert.ok(error instanceof ColonnadeError && error.code === 'misconfigured', url);
         assert.doesNotMatch(error.message, /hidden/u);
@@ -52,17 +52,21 @@ test('rejects a URL that weakens a guarantee or contains a password, without quo
     );
   }
   for (const url of ['mongodb://h', 'mongodb+srv://h/db?tls=true&authSource=admin', baseOptions.url]) {
-    assert.ok(clientOptions({ ...baseOptions, url }));
+    assert.ok(buildClientOptions({ ...baseOptions, url }));
   }
   for (const database of ['', 'a b', 'a.b', '$x', 'x'.repeat(64)]) {
-    assert.throws(() => clientOptions({ ...baseOptions, database }), { code: 'misconfigured' }, database);
+    assert.throws(
+      () => buildClientOptions({ ...baseOptions, database }),
+      { code: 'misconfigured' },
+      database,
+    );
   }
 });
 
 test("passes the URL's authSource to the driver, and allows options that match the enforced values", () => {
   const url = 'mongodb://h/?authSource=colonnade&retryWrites=true&w=majority&ssl=true';
   const resolveOptions = (overrides: object) =>
-    new MongoClient(url, clientOptions({ ...baseOptions, url, user: 'u', password: 'p', ...overrides }))
+    new MongoClient(url, buildClientOptions({ ...baseOptions, url, user: 'u', password: 'p', ...overrides }))
       .options;
   const { credentials, tls, writeConcern } = resolveOptions({});
   assert.deepEqual(

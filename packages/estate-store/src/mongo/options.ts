@@ -57,7 +57,7 @@ const FIXED_URL_OPTIONS: ReadonlyMap<string, string> = new Map([
  * Builds the driver options, except for the TLS files.
  * @throws ColonnadeError `misconfigured`, without quoting the URL
  */
-export function clientOptions(options: MongoOptions): MongoClientOptions {
+export function buildClientOptions(options: MongoOptions): MongoClientOptions {
   const urlOptions = readUrlOptions(options.url);
   if (!/^[A-Za-z0-9_-]{1,63}$/u.test(options.database)) {
     throw new ColonnadeError('misconfigured', 'a database name must be 1–63 characters from A–Z a–z 0–9 _ -');

@@ -1,6 +1,6 @@
 // Keeps Colonnade out of another program's `pillars`, the only collection whose name lacks our prefix.
 import type { Connection } from './connection.ts';
-import { conflictsWithOurs, INDEX } from './schema.ts';
+import { INDEX, isConflictingIndex } from './schema.ts';
 
 const OUR_FIELDS: ReadonlySet<string> = new Set(Object.values(INDEX).flatMap(Object.keys));
 const ADVICE = 'choose another database';
@@ -36,7 +36,7 @@ async function describeUse(
   if (!isAdopting && (await pillars.findOne(isCopy ? { pid: null } : {}, { hint: INDEX.id })) !== null)
     return `holds another program's documents: ${ADVICE} or, if they are Salt pillars, adopt them first`;
   const indexes = await pillars.indexes();
-  const conflict = indexes.find(conflictsWithOurs);
+  const conflict = indexes.find(isConflictingIndex);
   if (conflict)
     return `has another program's index ${conflict.name}, whose options differ from ours: ${ADVICE}, or ask its owner to change the index`;
   // An empty collection that was prepared for pillars, as Salt.Box's is, can be shared.

@@ -11,7 +11,7 @@ type PrivilegeComparison = {
 };
 
 /** Compares the privileges of the connection's user with a role. */
-export async function readPrivileges(db: Db, requiredRole: RoleCommand): Promise<PrivilegeComparison> {
+export async function comparePrivileges(db: Db, requiredRole: RoleCommand): Promise<PrivilegeComparison> {
   const { authInfo } = await db.command({ connectionStatus: 1, showPrivileges: true });
   const granted: Privilege[] = authInfo?.authenticatedUserPrivileges ?? [];
   const roles: { db: string; role: string }[] = authInfo?.authenticatedUserRoles ?? [];

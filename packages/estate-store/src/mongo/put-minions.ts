@@ -3,23 +3,23 @@ import type { MinionChange } from '../mutations/import.ts';
 import { applyMutation } from '../mutations/mutations.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { Table } from '../records/records.ts';
-import type { Rows } from '../records/rows.ts';
-import { minionCursor } from '../rules/page.ts';
-import { collectionOf, toDocument } from './rows.ts';
+import type { RowStore } from '../records/rows.ts';
+import { toMinionKey } from '../rules/page.ts';
+import { getMongoCollection, toDocument } from './rows.ts';
 import { INDEX } from './schema.ts';
-import type { Group } from './transaction.ts';
+import type { TransactionGroup } from './transaction.ts';
 
 /**
  * Changes many minions with a few bulk queries: all reads first, then all writes.
  * @throws any error that a change throws
  */
 export async function putMinions(
-  { tables, within }: Group,
+  { tables, within }: TransactionGroup,
   tx: Tx,
   changes: readonly MinionChange[],
 ): Promise<void> {
   const records = changes.map((change) => (change.kind === 'minion.put' ? change.record : change));
-  const keys = records.map(minionCursor);
+  const keys = records.map(toMinionKey);
   const masters = await tx.rows.getAll('masters', [...new Set(records.map(({ master }) => master))]);
   const minions = await tx.rows.getAll('minions', keys);
   const memberships = new Set([
@@ -29,7 +29,7 @@ export async function putMinions(
   ]);
   const collections = await tx.rows.getAll('collections', [...memberships]);
   const notAccepted: Document = { _id: { $in: keys }, accepted: false };
-  const pendingInventories = await collectionOf(tables, 'inventories')
+  const pendingInventories = await getMongoCollection(tables, 'inventories')
     .find(notAccepted, { ...within, hint: INDEX.id, projection: { _id: 1 } })
     .toArray();
   const pending = new Set(pendingInventories.map(({ _id }) => String(_id)));
@@ -41,7 +41,7 @@ export async function putMinions(
   };
   const documents: Document[] = [];
   const previousStates: Document[] = [];
-  const rows: Rows = {
+  const rows: RowStore = {
     ...tx.rows,
     get: read,
     getTick: read,
@@ -62,6 +62,7 @@ export async function putMinions(
   const writes = documents.map((replacement) => ({
     replaceOne: { filter: { _id: replacement._id }, replacement, upsert: true },
   }));
-  await collectionOf(tables, 'minions').bulkWrite(writes, within);
-  if (previousStates.length > 0) await collectionOf(tables, 'former').insertMany(previousStates, within);
+  await getMongoCollection(tables, 'minions').bulkWrite(writes, within);
+  if (previousStates.length > 0)
+    await getMongoCollection(tables, 'former').insertMany(previousStates, within);
 }

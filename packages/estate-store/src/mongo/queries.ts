@@ -1,39 +1,46 @@
 // Builds the filters, hints and fields for any table from its description in `records.ts`.
 import { type Document, Long } from 'mongodb';
-import { FIELDS, type Kind, keyFieldsOf, type RowOf, snakeCase, type Table } from '../records/records.ts';
-import type { Range, Where } from '../records/rows.ts';
-import { readText } from '../records/text.ts';
-import { minionCursor, readMinionCursor } from '../rules/page.ts';
+import {
+  type FieldKind,
+  getKeyFields,
+  type RowByTable,
+  snakeCase,
+  TABLE_FIELDS,
+  type Table,
+} from '../records/records.ts';
+import type { RangeCondition, Where } from '../records/rows.ts';
+import { unpackText } from '../records/text.ts';
+import { parseMinionCursor, toMinionKey } from '../rules/page.ts';
 import { toNumber, toPillar, toVersion } from './documents.ts';
 import { INDEX } from './schema.ts';
 
-export type Keys = Readonly<Record<string, 1>>;
+export type IndexKeys = Readonly<Record<string, 1>>;
 
-const FIELD_READERS: { readonly [K in Kind]?: (raw: never) => unknown } = {
+const FIELD_READERS: { readonly [K in FieldKind]?: (raw: never) => unknown } = {
   number: toNumber,
   count: toNumber,
   time: (date: Date) => date.getTime(),
-  minions: (keys: readonly string[]) => keys.map(readMinionCursor),
-  json: readText,
+  minions: (keys: readonly string[]) => keys.map(parseMinionCursor),
+  json: unpackText,
 };
 
-const FIELD_WRITERS: { readonly [K in Kind]?: (field: never) => unknown } = {
+const FIELD_WRITERS: { readonly [K in FieldKind]?: (field: never) => unknown } = {
   number: Long.fromNumber,
   time: (ms: number) => new Date(ms),
   list: (items: readonly string[]) => [...items],
-  minions: (minions: readonly { master: string; id: string }[]) => minions.map(minionCursor),
+  minions: (minions: readonly { master: string; id: string }[]) => minions.map(toMinionKey),
 };
 
 /** Whether the table uses its key as `_id`. A `master/id` key is also stored as two separate fields. */
 const usesKeyAsId = (table: Table) => !['pillars', 'versions', 'marks', 'outbox'].includes(table);
 
-export function nameOf(table: Table, name: string): string {
-  if (usesKeyAsId(table) && keyFieldsOf(table)[0] === name && name !== 'master') return '_id';
+export function toDocumentFieldName(table: Table, name: string): string {
+  if (usesKeyAsId(table) && getKeyFields(table)[0] === name && name !== 'master') return '_id';
   return snakeCase(name).replace(/_ms$/u, '');
 }
 
 /** The indexed fields of each table. A query uses the first one that it filters on, or else the key index. */
-const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
+const INDEXES: { readonly [T in Table]?: Readonly<Record<string, IndexKeys>> } = {
   collections: { parentId: INDEX.collectionParent },
   minions: { collections: INDEX.minionCollections },
   inventories: { accepted: INDEX.inventoryState },
@@ -55,42 +62,46 @@ const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
   versions: { pid: INDEX.version },
 };
 
-export const ownIndex = (table: Table): Keys =>
-  Object.fromEntries(keyFieldsOf(table).map((name) => [nameOf(table, name), 1 as const]));
+export const getKeyIndex = (table: Table): IndexKeys =>
+  Object.fromEntries(getKeyFields(table).map((name) => [toDocumentFieldName(table, name), 1 as const]));
 
-export function indexFor(table: Table, where: Where): Keys {
+export function chooseIndex(table: Table, where: Where): IndexKeys {
   if (where.hasOutline && where.pillarenv) return INDEX.pillarOutlineEnv;
   const match = Object.entries(INDEXES[table] ?? {}).find(([name]) => where[name] !== undefined);
-  return match?.[1] ?? ownIndex(table);
+  return match?.[1] ?? getKeyIndex(table);
 }
 
-export function toRow<T extends Table>(table: T, document: Document): RowOf[T] {
-  if (table === 'pillars') return toPillar(document) as RowOf[T];
-  if (table === 'versions') return toVersion(document as never) as RowOf[T];
+export function toRow<T extends Table>(table: T, document: Document): RowByTable[T] {
+  if (table === 'pillars') return toPillar(document) as RowByTable[T];
+  if (table === 'versions') return toVersion(document as never) as RowByTable[T];
   const row: Record<string, unknown> = {};
-  for (const { name, kind, missing } of FIELDS[table]) {
-    const raw = document[nameOf(table, name)] ?? undefined;
+  for (const { name, kind, missing } of TABLE_FIELDS[table]) {
+    const raw = document[toDocumentFieldName(table, name)] ?? undefined;
     const read = FIELD_READERS[kind];
     if (raw !== undefined) row[name] = read === undefined ? raw : read(raw as never);
     // Documents written by earlier releases lack the lists that were added later.
     else if (missing !== 'left out') row[name] = kind === 'plain' ? [] : undefined;
   }
-  return row as RowOf[T];
+  return row as RowByTable[T];
 }
 
-export function fieldsOf(table: Table, row: object, shouldInclude: (name: string) => boolean): Document {
+export function toDocumentFields(
+  table: Table,
+  row: object,
+  shouldInclude: (name: string) => boolean,
+): Document {
   const document: Document = {};
-  for (const { name, kind, missing } of FIELDS[table]) {
+  for (const { name, kind, missing } of TABLE_FIELDS[table]) {
     const field = (row as Record<string, unknown>)[name];
     const write = FIELD_WRITERS[kind];
     if (!shouldInclude(name) || (field === undefined && missing === 'left out')) continue;
-    document[nameOf(table, name)] =
+    document[toDocumentFieldName(table, name)] =
       field === undefined ? null : write === undefined ? field : write(field as never);
   }
   return document;
 }
 
-const OPERATORS: { readonly [O in keyof Range]-?: string } = {
+const OPERATORS: { readonly [O in keyof RangeCondition]-?: string } = {
   above: '$gt',
   from: '$gte',
   upTo: '$lte',
@@ -100,11 +111,11 @@ const OPERATORS: { readonly [O in keyof Range]-?: string } = {
   like: '$regex',
 };
 
-export function filterOf(table: Table, where: Where): Document {
+export function buildFilter(table: Table, where: Where): Document {
   const filter: Document = {};
   for (const [name, condition] of Object.entries(where)) {
     if (condition === undefined) continue;
-    const field = nameOf(table, name);
+    const field = toDocumentFieldName(table, name);
     const pack = (operand: unknown) => packCondition(table, name, operand);
     if (Array.isArray(condition)) filter[field] = { $in: condition };
     else if (typeof condition !== 'object') filter[field] = pack(condition);
@@ -113,7 +124,7 @@ export function filterOf(table: Table, where: Where): Document {
         if (bound === undefined || operator === 'contains') return [];
         if (operator === 'like') return [[OPERATORS.like, toCaseInsensitive(escapeRegExp(String(bound)))]];
         const operand = operator === 'begins' ? `^${escapeRegExp(String(bound))}` : pack(bound);
-        return [[OPERATORS[operator as keyof Range], operand]];
+        return [[OPERATORS[operator as keyof RangeCondition], operand]];
       });
       if (bounds.length > 0) filter[field] = Object.fromEntries(bounds);
     }
@@ -122,7 +133,7 @@ export function filterOf(table: Table, where: Where): Document {
 }
 
 function packCondition(table: Table, name: string, operand: unknown): unknown {
-  const kind = FIELDS[table].find((field) => field.name === name)?.kind;
+  const kind = TABLE_FIELDS[table].find((field) => field.name === name)?.kind;
   if (kind === 'number') return Long.fromNumber(operand as number);
   return kind === 'time' ? new Date(operand as number) : operand;
 }
@@ -132,12 +143,12 @@ const toCaseInsensitive = (pattern: string) =>
   pattern.replace(/[A-Za-z]/gu, (letter) => `[${letter.toLowerCase()}${letter.toUpperCase()}]`);
 
 /** Restricts the filter to keys that sort after `after`. */
-export function addAfter(table: Table, filter: Document, after: string): Document {
-  if (keyFieldsOf(table).length === 1) {
-    const name = nameOf(table, keyFieldsOf(table)[0] as string);
+export function addCursorFilter(table: Table, filter: Document, after: string): Document {
+  if (getKeyFields(table).length === 1) {
+    const name = toDocumentFieldName(table, getKeyFields(table)[0] as string);
     return { ...filter, [name]: { $gt: after } };
   }
-  const { master, id } = readMinionCursor(after);
+  const { master, id } = parseMinionCursor(after);
   const range = { $gte: master, ...(filter.master === undefined ? {} : { $eq: filter.master }) };
   return { ...filter, master: range, $or: [{ master: { $gt: master } }, { master, id: { $gt: id } }] };
 }

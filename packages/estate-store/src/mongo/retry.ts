@@ -1,9 +1,9 @@
-import type { Patience } from '@colonnade/service-kit/retry';
+import type { PollOptions } from '@colonnade/service-kit/retry';
 
 /**
  * The pause grows, and is randomized so that competing writers spread out.
  * @param deadlineMs a `performance.now()` time
  */
-export function until(deadlineMs: number): Patience {
+export function buildRetryPolicy(deadlineMs: number): PollOptions {
   return { limitMs: deadlineMs - performance.now(), pause: { firstMs: 2, maxMs: 64, jitter: [0.5, 1.5] } };
 }

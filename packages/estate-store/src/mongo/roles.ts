@@ -1,5 +1,5 @@
 import type { Document } from 'mongodb';
-import { ofEach, RECORD_TABLES } from '../records/records.ts';
+import { objectFromKeys, RECORD_TABLES } from '../records/records.ts';
 import { TABLE_NAMES } from './table-names.ts';
 
 /** A `createRole` command; run it in the estate's database. */
@@ -16,7 +16,7 @@ const QUEUE_ACTIONS = ['find', 'insert', 'remove'];
 const NO_REMOVE_ACTIONS = ['find', 'insert', 'update'];
 
 const API_ACTIONS: Actions = {
-  ...ofEach(RECORD_TABLES, () => ALL_ACTIONS),
+  ...objectFromKeys(RECORD_TABLES, () => ALL_ACTIONS),
   pillars: ALL_ACTIONS,
   versions: ALL_ACTIONS,
   imports: ALL_ACTIONS,
@@ -45,7 +45,7 @@ const MERGER_ACTIONS: Actions = {
 };
 
 /** The minimum privileges for `openMongoStore` (pillar-api), which also creates collections and indexes. */
-export function apiRole(database: string): RoleCommand {
+export function buildApiRole(database: string): RoleCommand {
   const setupActions = ['createCollection', 'createIndex', 'listIndexes'];
   const command = buildRoleCommand('colonnade_api', database, API_ACTIONS, setupActions);
   // `dbStats` reveals only sizes and counts. The health check needs it to report disk space.
@@ -55,7 +55,7 @@ export function apiRole(database: string): RoleCommand {
 }
 
 /** The minimum privileges for `openMongoReader` (pillar-merger). */
-export function mergerRole(database: string): RoleCommand {
+export function buildMergerRole(database: string): RoleCommand {
   return buildRoleCommand('colonnade_merger', database, MERGER_ACTIONS, []);
 }
 

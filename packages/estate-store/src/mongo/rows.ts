@@ -1,34 +1,44 @@
-import { DATE_LIMITS } from '@colonnade/contracts/basics';
-import { canonicalText } from '@colonnade/value';
+import { CLOCK_JUMP_LIMITS } from '@colonnade/contracts/basics';
+import { stringifyCanonical } from '@colonnade/value';
 import { type ClientSession, type Collection, type Document, Long, ObjectId } from 'mongodb';
 import type { PillarRecord } from '../records/pillars.ts';
-import { keyOf, type RowOf, type Table } from '../records/records.ts';
-import type { Query, Rows } from '../records/rows.ts';
+import { getRowKey, type RowByTable, type Table } from '../records/records.ts';
+import type { RowQuery, RowStore } from '../records/rows.ts';
 import type { ChangeKey } from '../records/traces.ts';
-import { REVIEW_STEP } from '../rules/schema-number.ts';
+import { REVIEWS_SCHEMA_OFFSET } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection, HistoryDocument, Tables } from './connection.ts';
 import { fromPillar, toNumber, toPillar } from './documents.ts';
 import { createHistoryRows } from './history-rows.ts';
-import { addAfter, fieldsOf, filterOf, indexFor, type Keys, nameOf, ownIndex, toRow } from './queries.ts';
+import {
+  addCursorFilter,
+  buildFilter,
+  chooseIndex,
+  getKeyIndex,
+  type IndexKeys,
+  toDocumentFieldName,
+  toDocumentFields,
+  toRow,
+} from './queries.ts';
 import { INDEX, SCHEMA_VERSION } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
 
 /** Builds the document for a complete row whose values are already in stored form. */
 export function toDocument(table: Table, row: object): Document {
-  if (table === 'pillars') return fromPillar(row as RowOf['pillars'], (row as { value: StoredValue }).value);
+  if (table === 'pillars')
+    return fromPillar(row as RowByTable['pillars'], (row as { value: StoredValue }).value);
   if (table === 'versions') {
-    const { op, purged, ...pillar } = row as RowOf['versions'];
+    const { op, purged, ...pillar } = row as RowByTable['versions'];
     return { ...toDocument('pillars', pillar), op, purged };
   }
-  const id = table === 'outbox' ? { _id: new ObjectId() } : { _id: keyOf(table, row) };
-  return { ...id, ...fieldsOf(table, row, () => true) };
+  const id = table === 'outbox' ? { _id: new ObjectId() } : { _id: getRowKey(table, row) };
+  return { ...id, ...toDocumentFields(table, row, () => true) };
 }
 
 /**
  * Returns the collection that holds a table. `marks` is a partial view of the versions, and `fences` is a partial view
  * of the leases.
  */
-export function collectionOf(tables: Tables, table: Table): Collection<Document> {
+export function getMongoCollection(tables: Tables, table: Table): Collection<Document> {
   const name = table === 'marks' ? 'versions' : table === 'fences' ? 'leases' : table;
   return tables[name] as unknown as Collection<Document>;
 }
@@ -42,11 +52,11 @@ export async function* readPages<T extends Table>(
   table: T,
   {
     filter = {},
-    key = ownIndex(table),
+    key = getKeyIndex(table),
     ...options
-  }: { filter?: Document; key?: Keys; batchSize: number; session?: ClientSession },
-): AsyncGenerator<RowOf[T][]> {
-  const cursor = collectionOf(tables, table).find(filter, { ...options, hint: key, sort: key });
+  }: { filter?: Document; key?: IndexKeys; batchSize: number; session?: ClientSession },
+): AsyncGenerator<RowByTable[T][]> {
+  const cursor = getMongoCollection(tables, table).find(filter, { ...options, hint: key, sort: key });
   try {
     while (await use(() => cursor.hasNext()))
       yield await use(async () => cursor.readBufferedDocuments().map((document) => toRow(table, document)));
@@ -57,10 +67,10 @@ export async function* readPages<T extends Table>(
 
 /** @param queryOptions the session and time limit for every operation */
 export function createRows(tables: Tables, queryOptions: object) {
-  const getCollection = (table: Table) => collectionOf(tables, table);
+  const getCollection = (table: Table) => getMongoCollection(tables, table);
   const keyFilter = (table: Table, key: string): Document => ({ [table === 'pillars' ? 'pid' : '_id']: key });
   return {
-    async get<T extends Table>(table: T, key: string): Promise<RowOf[T] | undefined> {
+    async get<T extends Table>(table: T, key: string): Promise<RowByTable[T] | undefined> {
       const document = await getCollection(table).findOne(keyFilter(table, key), queryOptions);
       return document === null ? undefined : toRow(table, document);
     },
@@ -84,18 +94,18 @@ export function createRows(tables: Tables, queryOptions: object) {
       });
       return document === null ? undefined : { tick: toNumber(document.tick) };
     },
-    async find<T extends Table>(table: T, query: Query = {}): Promise<RowOf[T][]> {
+    async find<T extends Table>(table: T, query: RowQuery = {}): Promise<RowByTable[T][]> {
       const { where = {}, after, order = 'first', limit = 0, skip = 0 } = query;
-      const filter = filterOf(table, where);
-      const pageFilter = after === undefined ? filter : addAfter(table, filter, after);
-      const sort = Object.keys(ownIndex(table)).map((name) => [name, order === 'first' ? 1 : -1] as const);
+      const filter = buildFilter(table, where);
+      const pageFilter = after === undefined ? filter : addCursorFilter(table, filter, after);
+      const sort = Object.keys(getKeyIndex(table)).map((name) => [name, order === 'first' ? 1 : -1] as const);
       const options = {
         ...queryOptions,
         sort: new Map(sort),
         limit,
         skip,
         // Without a filter, the sort order selects the index, and MongoDB would log a warning for each hint.
-        ...(Object.keys(pageFilter).length === 0 ? {} : { hint: indexFor(table, where) }),
+        ...(Object.keys(pageFilter).length === 0 ? {} : { hint: chooseIndex(table, where) }),
         // Few indexes order these tables by key, and a page may exceed MongoDB 5.0's limit for sorting in memory.
         ...(table === 'pillars' || table === 'former' ? { allowDiskUse: true } : {}),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),
@@ -105,17 +115,17 @@ export function createRows(tables: Tables, queryOptions: object) {
       );
     },
     async has(table, where) {
-      const options = { ...queryOptions, hint: indexFor(table, where), projection: { _id: 1 } };
-      return (await getCollection(table).findOne(filterOf(table, where), options)) !== null;
+      const options = { ...queryOptions, hint: chooseIndex(table, where), projection: { _id: 1 } };
+      return (await getCollection(table).findOne(buildFilter(table, where), options)) !== null;
     },
     async hasMinion({ masters, inEach }) {
       const wheres = [{ master: masters }, ...inEach.map((collections) => ({ collections }))];
       const options = {
         ...queryOptions,
-        hint: indexFor('minions', wheres.at(-1) ?? {}),
+        hint: chooseIndex('minions', wheres.at(-1) ?? {}),
         projection: { _id: 1 },
       };
-      const filters = wheres.map((where) => filterOf('minions', where)).reverse();
+      const filters = wheres.map((where) => buildFilter('minions', where)).reverse();
       return (await getCollection('minions').findOne({ $and: filters }, options)) !== null;
     },
     async findMinionKeys({ collections, limit = 0 }) {
@@ -123,17 +133,17 @@ export function createRows(tables: Tables, queryOptions: object) {
       const index = collections === undefined ? { sort: INDEX.minion } : { hint: INDEX.minionCollections };
       const options = { ...queryOptions, ...index, projection: { _id: 1 }, limit };
       const documents = await getCollection('minions')
-        .find(filterOf('minions', { collections }), options)
+        .find(buildFilter('minions', { collections }), options)
         .toArray();
       return documents.map(({ _id }) => String(_id));
     },
     async count(table, where, max) {
       const options = {
         ...queryOptions,
-        hint: indexFor(table, where),
+        hint: chooseIndex(table, where),
         ...(max !== undefined && { limit: max }),
       };
-      return Number(await getCollection(table).countDocuments(filterOf(table, where), options));
+      return Number(await getCollection(table).countDocuments(buildFilter(table, where), options));
     },
     async put(table, record) {
       const document = toDocument(table, record);
@@ -150,19 +160,21 @@ export function createRows(tables: Tables, queryOptions: object) {
       if (writes.length > 0) await getCollection(table).bulkWrite(writes, queryOptions);
     },
     async set(table, key, change, where = {}) {
-      const set = fieldsOf(table, change, (name) => name in change);
-      const removedFields = Object.keys(change).filter((name) => !(nameOf(table, name) in set));
-      const unset = Object.fromEntries(removedFields.map((name) => [nameOf(table, name), true as const]));
+      const set = toDocumentFields(table, change, (name) => name in change);
+      const removedFields = Object.keys(change).filter((name) => !(toDocumentFieldName(table, name) in set));
+      const unset = Object.fromEntries(
+        removedFields.map((name) => [toDocumentFieldName(table, name), true as const]),
+      );
       const update = { $set: set, ...(removedFields.length === 0 ? {} : { $unset: unset }) };
-      const filter = { ...keyFilter(table, key), ...filterOf(table, where) };
+      const filter = { ...keyFilter(table, key), ...buildFilter(table, where) };
       await getCollection(table).updateOne(filter, update, { ...queryOptions, hint: INDEX.id });
     },
     async delete(table, key) {
       await getCollection(table).deleteOne(keyFilter(table, key), queryOptions);
     },
     async remove(table, where) {
-      const options = { ...queryOptions, hint: indexFor(table, where) };
-      return Number((await getCollection(table).deleteMany(filterOf(table, where), options)).deletedCount);
+      const options = { ...queryOptions, hint: chooseIndex(table, where) };
+      return Number((await getCollection(table).deleteMany(buildFilter(table, where), options)).deletedCount);
     },
     async readScopes(pillarenvs) {
       const byScope = new Map(pillarenvs.map((scope): [string, PillarRecord[]] => [scope, []]));
@@ -193,11 +205,14 @@ export function createRows(tables: Tables, queryOptions: object) {
       return { changes, floor: clock === null ? upTo : toNumber(clock.changes_floor) };
     },
     async hasReviews() {
-      const filter = { _id: 'clock', schema_version: { $gte: SCHEMA_VERSION + REVIEW_STEP } } as const;
+      const filter = {
+        _id: 'clock',
+        schema_version: { $gte: SCHEMA_VERSION + REVIEWS_SCHEMA_OFFSET },
+      } as const;
       return (await tables.meta.findOne(filter, queryOptions)) !== null;
     },
     async switchReviews(isOn) {
-      const update = { $inc: { schema_version: isOn ? REVIEW_STEP : -REVIEW_STEP } };
+      const update = { $inc: { schema_version: isOn ? REVIEWS_SCHEMA_OFFSET : -REVIEWS_SCHEMA_OFFSET } };
       await tables.meta.updateOne({ _id: 'clock' }, update, queryOptions);
     },
     async readHistoryFloor() {
@@ -218,7 +233,7 @@ export function createRows(tables: Tables, queryOptions: object) {
     },
     async noteTokenUse(id, atMs) {
       // A time far ahead came from a wrong date, and is replaced.
-      const newer = { $gte: new Date(atMs), $lte: new Date(atMs + DATE_LIMITS.jumpMs) };
+      const newer = { $gte: new Date(atMs), $lte: new Date(atMs + CLOCK_JUMP_LIMITS.jumpMs) };
       const change = { $set: { last_used_at: new Date(atMs) } };
       await tables.tokens.updateOne({ _id: id, last_used_at: { $not: newer } }, change, {
         ...queryOptions,
@@ -235,14 +250,14 @@ export function createRows(tables: Tables, queryOptions: object) {
       const [sliceEnd] = await tables.pillars.find({ pid: { $gt: after } }, sliceEndOptions).toArray();
       const pid = { $gt: after, ...(sliceEnd && { $lte: sliceEnd.pid }) };
       const documents = await tables.pillars
-        .find({ ...filterOf('pillars', where), pid }, orderedOptions)
+        .find({ ...buildFilter('pillars', where), pid }, orderedOptions)
         .toArray();
       const { contains } = where.value as { contains?: string };
       const rows = documents
         .map(toPillar)
-        .filter(({ value }) => contains === undefined || canonicalText(value).includes(contains));
+        .filter(({ value }) => contains === undefined || stringifyCanonical(value).includes(contains));
       return { rows: rows.slice(0, limit), last: sliceEnd?.pid };
     },
     ...createHistoryRows(tables, queryOptions),
-  } satisfies Rows;
+  } satisfies RowStore;
 }

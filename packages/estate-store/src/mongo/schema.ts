@@ -1,11 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Collection, CreateIndexesOptions, Db, Document, IndexSpecification } from 'mongodb';
-import { kidOf } from '../rules/key-use.ts';
-import { masterOf } from '../rules/pillar-target.ts';
+import { getKid } from '../rules/key-use.ts';
+import { getPillarMaster } from '../rules/pillar-target.ts';
 import type { Tables } from './connection.ts';
-import { isUnauthorized, OTHER_INDEX } from './errors.ts';
+import { INDEX_CONFLICT_MESSAGE, isUnauthorized } from './errors.ts';
 import { readStoredValue } from './stored-value.ts';
-import { EVIDENCE_TABLES, isEvidence, TABLE_NAMES } from './table-names.ts';
+import { EVIDENCE_TABLES, isEvidenceTable, TABLE_NAMES } from './table-names.ts';
 
 type IndexKeys = Record<string, 1 | -1>;
 
@@ -104,7 +104,7 @@ export const NO_KID = '';
 export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
     for (const table of Object.keys(TABLE_NAMES) as (keyof Tables)[])
-      if (!isEvidence(table)) await ensureCollection(db, table);
+      if (!isEvidenceTable(table)) await ensureCollection(db, table);
     for (const plan of INITIAL_INDEXES) await ensureIndex(db, plan);
   },
   async (db) => {
@@ -127,7 +127,7 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
     for (const table of ['pillars', 'versions'] as const) {
       await ensureIndex(db, { table, keys: INDEX.sealed });
-      await fillInKids(db.collection(TABLE_NAMES[table], { promoteValues: false }));
+      await backfillKids(db.collection(TABLE_NAMES[table], { promoteValues: false }));
     }
     await ensureIndex(db, { table: 'imports', keys: INDEX.importKid, options: { sparse: true } });
   },
@@ -172,7 +172,7 @@ export async function addCollections(db: Db): Promise<void> {
  * Creates the collections and indexes for the evidence about minions.
  * @returns false if the user's role doesn't cover them
  */
-export async function addEvidence(db: Db): Promise<boolean> {
+export async function addEvidenceCollections(db: Db): Promise<boolean> {
   try {
     for (const table of EVIDENCE_TABLES) {
       await ensureCollection(db, table);
@@ -201,12 +201,12 @@ export async function addIndexes(db: Db): Promise<void> {
  * Backfills `kid` on secrets written before the field existed, or by another program. Purged or unencrypted values get
  * `NO_KID`.
  */
-export async function fillInKids(table: Collection<Document>, limit: object = {}): Promise<void> {
+export async function backfillKids(table: Collection<Document>, limit: object = {}): Promise<void> {
   for (;;) {
     const options = { ...limit, hint: INDEX.sealed, limit: BACKFILL_CHUNK } as const;
     const documents = await table.find({ is_secret: true, kid: null }, options).toArray();
     const updates = documents.map((document) => {
-      const kid = kidOf(readStoredValue(document as Document)) ?? NO_KID;
+      const kid = getKid(readStoredValue(document as Document)) ?? NO_KID;
       return { updateOne: { filter: { _id: document._id, kid: null }, update: { $set: { kid } } } };
     });
     if (updates.length > 0) await table.bulkWrite(updates, limit);
@@ -223,7 +223,7 @@ async function backfillMasters(db: Db): Promise<void> {
       .find({ pid: { $gt: after } }, { hint: INDEX.pillarPid, sort: { pid: 1 }, limit: BACKFILL_CHUNK })
       .toArray();
     const updates = documents.flatMap(({ _id, tgt_type, tgt_id, pillarenv }) => {
-      const master = masterOf(tgt_type, tgt_id, pillarenv);
+      const master = getPillarMaster(tgt_type, tgt_id, pillarenv);
       return master === undefined
         ? []
         : [{ updateOne: { filter: { _id }, update: { $set: { of_master: master } } } }];
@@ -259,11 +259,12 @@ async function ensureIndex(db: Db, { table, keys, options = {} }: IndexPlan): Pr
   const indexes = (await collection.indexes()) as unknown as ExistingIndex[];
   const existing = indexes.find((index) => JSON.stringify(index.key) === JSON.stringify(keys));
   if (existing === undefined) await collection.createIndex(keys as IndexSpecification, options);
-  else if (!hasSameOptions(existing, options)) throw new ColonnadeError('misconfigured', OTHER_INDEX);
+  else if (!hasSameOptions(existing, options))
+    throw new ColonnadeError('misconfigured', INDEX_CONFLICT_MESSAGE);
 }
 
 /** Whether an index on `pillars` would keep the first migration from creating one of ours. */
-export function conflictsWithOurs(existing: ExistingIndex): boolean {
+export function isConflictingIndex(existing: ExistingIndex): boolean {
   return INITIAL_INDEXES.some(
     ({ table, keys, options = {} }) =>
       table === 'pillars' &&

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { canonicalText, parseValue } from '@colonnade/value';
+import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { arbitraryValue } from '@colonnade/value/testing';
 import { BSON, Decimal128, Int32, Long, ObjectId } from 'mongodb';
 import { fc } from '../../../../test/support/property.ts';
@@ -12,7 +12,7 @@ const roundTripBson = (document: object) =>
 
 const roundTrip = (text: string) => {
   const stored = packStoredValue(parseValue(text, { maxDepth: 512 }));
-  return { stored, text: canonicalText(readStoredValue(roundTripBson(stored))) };
+  return { stored, text: stringifyCanonical(readStoredValue(roundTripBson(stored))) };
 };
 
 test('stores integers, floats and strings as ordinary BSON and preserves their types', () => {
@@ -72,7 +72,7 @@ test('a value that BSON would alter is stored as text, without a value field', (
 test('every value survives a round trip', () => {
   fc.assert(
     fc.property(arbitraryValue(), (value) => {
-      assert.equal(roundTrip(canonicalText(value)).text, canonicalText(value));
+      assert.equal(roundTrip(stringifyCanonical(value)).text, stringifyCanonical(value));
     }),
     { numRuns: 1000 },
   );

@@ -18,7 +18,7 @@ export const TABLE_KEYS = [
 
 /** The evidence about minions. 0.4.0's role doesn't cover these collections, so everything else must work without them. */
 export const EVIDENCE_TABLES = ['minion_states', 'reports'] as const;
-export const isEvidence = (table: string): boolean => EVIDENCE_TABLES.some((name) => name === table);
+export const isEvidenceTable = (table: string): boolean => EVIDENCE_TABLES.some((name) => name === table);
 
 /** The names of the collections in the database. */
 export const TABLE_NAMES = Object.fromEntries(

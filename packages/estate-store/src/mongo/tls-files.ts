@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import { checkAuthorities } from '@colonnade/service-kit/watch-files';
+import { assertValidCaBundle } from '@colonnade/service-kit/watch-files';
 import type { MongoClient, MongoClientOptions } from 'mongodb';
 import type { MongoOptions } from './options.ts';
 
@@ -50,7 +50,7 @@ function read({ caFile, certificateKeyFile }: TlsFiles): TlsMaterial {
   const [ca, pair] = [caFile, certificateKeyFile].map((file) =>
     file === undefined ? [] : [readFileSync(file)],
   ) as [Buffer[], Buffer[]];
-  for (const pem of ca) checkAuthorities(pem.toString('latin1'));
+  for (const pem of ca) assertValidCaBundle(pem.toString('latin1'));
   // Throws if the certificate is invalid or the key does not match it.
   createSecureContext({ cert: pair, key: pair });
   return { ca, cert: pair, key: pair };

@@ -15,7 +15,7 @@ const RENEW_AFTER_MS = 60 * 60 * 1000;
 const HOLD_TTL_MS = 8000;
 const HOLD_RENEW_INTERVAL_MS = 2000;
 
-export type WriterEntry = {
+export type WriterRegistration = {
   /** Registers this session, or refreshes a registration that is getting old. */
   renew(): Promise<void>;
   /** Stops other writers from killing this session's transactions until the result is disposed of. */
@@ -25,7 +25,10 @@ export type WriterEntry = {
   remove(): Promise<void>;
 };
 
-export function createWriterEntry({ db, tables, limit }: Connection, session: ClientSession): WriterEntry {
+export function createWriterRegistration(
+  { db, tables, limit }: Connection,
+  session: ClientSession,
+): WriterRegistration {
   const sessionId = toUuid(session.id?.id);
   let renewedAtMs: number | undefined;
   return {

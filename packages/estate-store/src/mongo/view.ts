@@ -2,12 +2,12 @@ import type { ClientSession } from 'mongodb';
 import type { EstateView } from '../port-bulk.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
 import { createPickReads } from '../reads/picks.ts';
-import { isAsNew, readClock, readNewestClock } from './clock.ts';
+import { isAtLeastAsNew, readClock, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
-import { outdated } from './errors.ts';
+import { staleReadError } from './errors.ts';
 import { createRows, readPages } from './rows.ts';
 import { INDEX } from './schema.ts';
-import { TRANSACTION } from './transaction.ts';
+import { TRANSACTION_OPTIONS } from './transaction.ts';
 
 const PAGE_ROWS = 100;
 
@@ -20,10 +20,10 @@ export async function openView(connection: Connection, cache: CollectionCache): 
   const newest = await readNewestClock(connection);
   const session = connection.client.startSession();
   try {
-    session.startTransaction(TRANSACTION);
+    session.startTransaction(TRANSACTION_OPTIONS);
     const queryOptions = { session, ...connection.limit };
     const clock = await readClock(connection.tables, queryOptions);
-    if (!isAsNew(clock, newest)) throw outdated();
+    if (!isAtLeastAsNew(clock, newest)) throw staleReadError();
     const { incarnation, tick } = clock;
     const rows = createRows(connection.tables, queryOptions);
     return {

@@ -1,23 +1,23 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { retry } from '@colonnade/service-kit/retry';
-import { isAsNew, readNewestClock } from './clock.ts';
+import { isAtLeastAsNew, readNewestClock } from './clock.ts';
 import type { Connection } from './connection.ts';
 import {
   isAborted,
   isConflict,
-  isOverdue,
-  isWorthRetrying,
-  outdated,
-  TOO_MUCH,
+  isLifetimeExceeded,
+  isRetryable,
+  staleReadError,
+  TRANSACTION_TOO_LARGE_MESSAGE,
   toMongoStoreError,
-  undecided,
+  unconfirmedWriteError,
 } from './errors.ts';
-import { until } from './retry.ts';
-import { type Group, runTransaction } from './transaction.ts';
-import { createWriterEntry } from './unblock.ts';
+import { buildRetryPolicy } from './retry.ts';
+import { runTransaction, type TransactionGroup } from './transaction.ts';
+import { createWriterRegistration } from './unblock.ts';
 
 /** One write inside a transaction. It runs again whenever the transaction is retried. */
-export type WriteJob<T> = (group: Group) => Promise<T>;
+export type WriteJob<T> = (group: TransactionGroup) => Promise<T>;
 
 export type WriteQueue = {
   /**
@@ -57,7 +57,7 @@ export function createWriteQueue(
   options: { changeTicksKept: number; writeTimeoutMs: number },
 ): WriteQueue {
   const session = connection.client.startSession();
-  const registration = createWriterEntry(connection, session);
+  const registration = createWriterRegistration(connection, session);
   const queue: QueuedJob[] = [];
   let pumping: Promise<void> | undefined;
   let closed = false;
@@ -126,7 +126,7 @@ function createCommitTimeout(limitMs: number, jobs: readonly QueuedJob[], queue:
     begin(results: readonly unknown[]): void {
       clearInterval(timer);
       timer = setInterval(() => {
-        for (const { reject } of jobs.slice(0, results.length)) reject(undecided());
+        for (const { reject } of jobs.slice(0, results.length)) reject(unconfirmedWriteError());
         rejectQueuedJobs();
       }, limitMs);
     },
@@ -153,8 +153,8 @@ function rejectIfTooLarge<T>(job: WriteJob<T>): WriteJob<T> {
     return job(group).catch((error: unknown) => {
       // MongoDB also reports a full cache as a conflict. A conflict with a dead writer is resolved by `unblock`.
       const isCacheFull = isConflict(error) && isOnlyWriter && performance.now() - startedMs > STUCK_AFTER_MS;
-      throw isOverdue(error) || ((isCacheFull || isAborted(error)) && ++failures > 1)
-        ? new ColonnadeError('too_large', TOO_MUCH)
+      throw isLifetimeExceeded(error) || ((isCacheFull || isAborted(error)) && ++failures > 1)
+        ? new ColonnadeError('too_large', TRANSACTION_TOO_LARGE_MESSAGE)
         : error;
     });
   };
@@ -194,7 +194,7 @@ async function settleJobs(
  * busy writers might never commit
  */
 async function runJobs(
-  group: Group,
+  group: TransactionGroup,
   jobs: readonly QueuedJob[],
   maxDurationMs = MAX_GROUP_MS,
 ): Promise<unknown[]> {
@@ -210,14 +210,14 @@ async function runJobs(
 /** Runs a single job. A refusal is final only if the job saw every acknowledged write. */
 async function runAlone(
   connection: Connection,
-  group: Group,
+  group: TransactionGroup,
   jobs: readonly QueuedJob[],
 ): Promise<unknown[]> {
   try {
     return await runJobs(group, jobs);
   } catch (error) {
     const isRefusal = error instanceof ColonnadeError && error.code !== 'unavailable';
-    if (isRefusal && !isAsNew(group.clock, await readNewestClock(connection))) throw outdated();
+    if (isRefusal && !isAtLeastAsNew(group.clock, await readNewestClock(connection))) throw staleReadError();
     throw error;
   }
 }
@@ -236,10 +236,10 @@ async function retryWrite<T>(
     stuckSinceMs = undefined;
   };
   try {
-    const retryOptions = { ...until(deadlineMs), isTransient: isWorthRetrying, onFailure };
+    const retryOptions = { ...buildRetryPolicy(deadlineMs), isTransient: isRetryable, onFailure };
     return await retry(retryOptions, (_, attempt) => run(attempt));
   } catch (error) {
-    throw long && isWorthRetrying(error) && isConflict(error) ? writeContentionError(error) : error;
+    throw long && isRetryable(error) && isConflict(error) ? writeContentionError(error) : error;
   }
 }
 

@@ -1,25 +1,25 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import { packText } from '../records/text.ts';
-import type { AnswerDraft, Clock, OutboxDraft } from '../records/traces.ts';
-import { kidsOf, refuseClosed } from '../rules/key-use.ts';
-import { keepReason } from './former.ts';
-import { makeGuardedTick } from './guard.ts';
+import type { Clock, OutboxDraft, SavedResponseDraft } from '../records/traces.ts';
+import { assertNoClosedKids, listKids } from '../rules/key-use.ts';
+import { saveReason } from './former.ts';
+import { writeGuardedTick } from './guard.ts';
 import {
   applyMutation,
+  getPillarValue,
+  getRecordKey,
   type Mutation,
   type PackedMutation,
   packMutation,
-  pillarValueOf,
-  recordKey,
 } from './mutations.ts';
-import type { BatchHead, Transaction, WriteHead } from './transaction.ts';
+import type { BatchHeader, Transaction, WriteHeader } from './transaction.ts';
 import type { Packed } from './tx.ts';
 
-export type WriteBatch = WriteHead & {
+export type WriteBatch = WriteHeader & {
   mutations: readonly Mutation[];
   events: readonly OutboxDraft[];
-  idempotency?: AnswerDraft;
+  idempotency?: SavedResponseDraft;
 };
 
 /**
@@ -31,14 +31,14 @@ export type WriteResult =
   | { replayed: true; clock: Clock; response: Value; tick: number };
 
 /** A batch whose values are in stored form. */
-export type PackedBatch = BatchHead & {
+export type PackedBatch = BatchHeader & {
   mutations: readonly PackedMutation[];
   /** The keys that encrypt the batch's values. */
   kids: readonly string[];
-  answer: Packed<AnswerDraft> | undefined;
+  answer: Packed<SavedResponseDraft> | undefined;
 };
 
-export function packEvents(events: readonly OutboxDraft[]): BatchHead['events'] {
+export function packEvents(events: readonly OutboxDraft[]): BatchHeader['events'] {
   return events.map(({ type, subject, data }) => ({ type, subject, data: packText(data) }));
 }
 
@@ -55,7 +55,7 @@ export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknow
     clearance,
     basis,
     events: packEvents(events),
-    kids: kidsOf(mutations.map(pillarValueOf)),
+    kids: listKids(mutations.map(getPillarValue)),
     mutations: mutations.map((mutation) => packMutation(mutation, packValue)),
     answer: idempotency && { ...idempotency, response: packText(idempotency.response) },
   };
@@ -76,10 +76,10 @@ export async function applyBatch(transaction: Transaction, batch: PackedBatch): 
     return { replayed: true, clock: await transaction.readClock(), response, tick };
   }
   checkShape(batch);
-  if (kids.length > 0) refuseClosed(kids, await transaction.readClosedKids());
-  const clock = await makeGuardedTick(transaction, batch, async (tx) => {
+  if (kids.length > 0) assertNoClosedKids(kids, await transaction.readClosedKids());
+  const clock = await writeGuardedTick(transaction, batch, async (tx) => {
     for (const mutation of mutations) await applyMutation(tx, mutation);
-    await keepReason(tx, batch.reason);
+    await saveReason(tx, batch.reason);
     if (answer !== undefined) await rows.put('answers', { ...answer, tick: tx.tick });
   });
   return { replayed: false, clock };
@@ -91,7 +91,7 @@ function checkShape({ mutations, events }: PackedBatch): void {
     throw new ColonnadeError('bad_request', 'the batch is empty');
   const seen = new Set<string>();
   for (const [index, mutation] of mutations.entries()) {
-    const record = recordKey(mutation);
+    const record = getRecordKey(mutation);
     if (seen.has(record)) {
       throw new ColonnadeError('bad_request', 'a record is changed twice in one batch', {
         field: `mutations.${index}`,

@@ -1,5 +1,5 @@
-import { formerPrefix, type RecordsWithHistory, tickKey } from '../records/former.ts';
-import { keyOf, type Records } from '../records/records.ts';
+import { previousStatePrefix, type RecordsWithHistory, toTickKey } from '../records/former.ts';
+import { getRowKey, type Records } from '../records/records.ts';
 import type { Tx } from './tx.ts';
 
 /**
@@ -7,19 +7,19 @@ import type { Tx } from './tx.ts';
  * because readers treat a missing row as a gap in the history.
  * @param previous undefined for a new record, which needs no row
  */
-export async function keepFormer<T extends keyof RecordsWithHistory>(
+export async function savePreviousState<T extends keyof RecordsWithHistory>(
   { rows, tick, by: endedBy, atMs: endedAtMs }: Tx,
   table: T,
   previous: Records[T] | undefined,
   { isDeleted = false } = {},
 ): Promise<void> {
   if (previous === undefined || previous.tick === tick) return;
-  const id = formerPrefix(table, keyOf(table, previous)) + tickKey(tick);
+  const id = previousStatePrefix(table, getRowKey(table, previous)) + toTickKey(tick);
   const was = JSON.stringify({ ...previous, tokenIds: undefined });
   await rows.put('former', { id, was, isDeleted, endedBy, endedAtMs, tick });
 }
 
 /** Stores the reason for this tick, if there is one. */
-export async function keepReason({ rows, tick }: Tx, reason: string | undefined): Promise<void> {
-  if (reason !== undefined) await rows.put('notes', { id: tickKey(tick), reason, tick });
+export async function saveReason({ rows, tick }: Tx, reason: string | undefined): Promise<void> {
+  if (reason !== undefined) await rows.put('notes', { id: toTickKey(tick), reason, tick });
 }

@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
-import { formerPrefix, type RecordsWithHistory, tickKey } from '../records/former.ts';
+import { previousStatePrefix, type RecordsWithHistory, toTickKey } from '../records/former.ts';
 import type { CollectionRecord, ProtectionRecord, TaskRecord } from '../records/records.ts';
 import type { ChangeKey, Clock } from '../records/traces.ts';
-import { minionCursor } from '../rules/page.ts';
+import { toMinionKey } from '../rules/page.ts';
 import {
+  type ChangeFootprint,
   checkProtectedRules,
-  findHits,
+  findProtectionHits,
   HeldError,
-  type Hit,
-  KEYS_AT_ONCE,
-  type Touched,
+  KEY_BATCH_SIZE,
+  type ProtectionHit,
 } from '../rules/protection.ts';
 import { isLiveTask } from '../rules/task.ts';
 import type { PackedMutation, WatchedTx } from './mutations.ts';
-import type { BatchHead, Transaction } from './transaction.ts';
+import type { BatchHeader, Transaction } from './transaction.ts';
 import type { Tx } from './tx.ts';
 
 /** The changes that the guard has observed during a tick. */
@@ -33,15 +33,15 @@ type ObservedChanges = {
  * write must record for the mergers' caches, so no route can bypass it.
  * @throws HeldError, ColonnadeError `conflict` (a rule in a protected tree uses facts), or any error from `run`
  */
-export async function makeGuardedTick(
+export async function writeGuardedTick(
   transaction: Transaction,
-  header: BatchHead,
+  header: BatchHeader,
   run: (tx: WatchedTx) => Promise<void>,
 ): Promise<Clock> {
   const { passes = [], isAutomatic, isTrial } = header.clearance ?? {};
   // Read the protections first, so that a change to a protection is checked against its old settings.
   const protections = isAutomatic ? [] : await transaction.readProtections();
-  const hasPass = ({ protection: { id, tick }, routines }: Hit) =>
+  const hasPass = ({ protection: { id, tick }, routines }: ProtectionHit) =>
     passes.some(
       ({ only, ...pass }) =>
         pass.id === id &&
@@ -76,7 +76,7 @@ export async function makeGuardedTick(
       observed.collections ??= await rows.find('collections');
     switch (mutation.kind) {
       case 'inventory.put':
-        if (!mutation.isHarmless) observed.inventories.push(minionCursor(mutation.record));
+        if (!mutation.isHarmless) observed.inventories.push(toMinionKey(mutation.record));
         return;
       case 'task.setState':
         return void observed.advanced.add(mutation.id);
@@ -97,7 +97,7 @@ async function evaluateProtections(
   tx: Tx,
   protections: readonly ProtectionRecord[],
   observed: ObservedChanges,
-): Promise<Hit[]> {
+): Promise<ProtectionHit[]> {
   const { rows } = tx;
   const { keys, inventories, settings } = observed;
   const isChanged = ({ id, via }: ProtectionRecord) =>
@@ -111,10 +111,10 @@ async function evaluateProtections(
     listChildren: (parentId: readonly string[]) => rows.find('collections', { where: { parentId } }),
   };
   const others = protections.filter((protection) => !isChanged(protection));
-  return [...settingsHits, ...(await findHits(others, await readFootprint(tx, observed), fleet))];
+  return [...settingsHits, ...(await findProtectionHits(others, await readFootprint(tx, observed), fleet))];
 }
 
-async function readFootprint(tx: Tx, observed: ObservedChanges): Promise<Touched> {
+async function readFootprint(tx: Tx, observed: ObservedChanges): Promise<ChangeFootprint> {
   const byKind = Map.groupBy(
     observed.keys,
     (key) => /^(?:scope:(?:task:)?|minion:|master:|task:)/u.exec(key)?.[0] ?? '',
@@ -150,9 +150,9 @@ async function readBeforeAndAfter<T extends keyof RecordsWithHistory>(
 ) {
   type MaybeRecord = RecordsWithHistory[T] | undefined;
   const states = new Map<string, readonly [MaybeRecord, MaybeRecord]>();
-  const toPreviousKey = (key: string) => formerPrefix(table, key) + tickKey(tick);
-  for (let offset = 0; offset < keys.length; offset += KEYS_AT_ONCE) {
-    const chunk = keys.slice(offset, offset + KEYS_AT_ONCE);
+  const toPreviousKey = (key: string) => previousStatePrefix(table, key) + toTickKey(tick);
+  for (let offset = 0; offset < keys.length; offset += KEY_BATCH_SIZE) {
+    const chunk = keys.slice(offset, offset + KEY_BATCH_SIZE);
     const previousRows = await rows.getAll('former', chunk.map(toPreviousKey));
     for (const [key, current] of await rows.getAll(table, chunk)) {
       const previousJson = previousRows.get(toPreviousKey(key))?.was;

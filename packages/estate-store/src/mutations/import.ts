@@ -1,14 +1,14 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
-import type { Await } from '../records/await.ts';
+import type { Awaitable } from '../records/await.ts';
 import { packText } from '../records/text.ts';
 import type { Clock, OutboxDraft } from '../records/traces.ts';
-import { refuseClosed } from '../rules/key-use.ts';
+import { assertNoClosedKids } from '../rules/key-use.ts';
 import { packEvents } from './batch.ts';
-import { keepReason } from './former.ts';
-import { makeGuardedTick } from './guard.ts';
+import { saveReason } from './former.ts';
+import { writeGuardedTick } from './guard.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
-import type { BatchHead, Transaction, WriteHead } from './transaction.ts';
+import type { BatchHeader, Transaction, WriteHeader } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 
 type AdditionKind = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
@@ -37,11 +37,11 @@ const isPlainMinionChange = (change: PackedMutation): change is MinionChange =>
   change.kind === 'minion.ruled' || (change.kind === 'minion.put' && change.maxOfMaster === undefined);
 
 /** An adapter's access to the staged changes of one import. */
-export type Staged = {
+export type StagedImport = {
   /** Returns the number of staged changes, or undefined if the import does not exist. */
-  count(): Await<number | undefined>;
+  count(): Awaitable<number | undefined>;
   /** Returns any of these keys that encrypts a staged value, or undefined if none does. */
-  findKid(kids: readonly string[]): Await<string | undefined>;
+  findKid(kids: readonly string[]): Awaitable<string | undefined>;
   /** Yields all changes except pillar creations and updates, in order. */
   readOthers(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
   /** Equivalent to applying each change, but with fewer queries. */
@@ -51,7 +51,7 @@ export type Staged = {
    * @throws ColonnadeError if a pillar is no longer as expected
    */
   movePillars(tx: Tx): Promise<void>;
-  forget(): Await<void>;
+  forget(): Awaitable<void>;
 };
 
 /** @throws ColonnadeError bad_request (too many at once) | value_invalid */
@@ -68,7 +68,7 @@ export function packChanges(
   return changes.map((change) => packMutation(change, packValue) as PackedChange);
 }
 
-export type ImportBatch = WriteHead & {
+export type ImportBatch = WriteHeader & {
   /** The expected number of staged changes, which prevents a partial import. */
   changes: number;
   /**
@@ -87,15 +87,15 @@ export function packImport({ events, last = [], ...rest }: ImportBatch) {
 /** Applies the import. New and changed pillars come last, after their targets. */
 export async function applyImport(
   transaction: Transaction,
-  staged: Staged,
-  batch: BatchHead & { changes: number; last: readonly PackedChange[] },
+  staged: StagedImport,
+  batch: BatchHeader & { changes: number; last: readonly PackedChange[] },
 ): Promise<Clock> {
   if ((await staged.count()) !== batch.changes)
     throw new ColonnadeError('conflict', 'the import was only partly staged; nothing was imported');
   const closedKids = await transaction.readClosedKids();
   const kid = closedKids.length === 0 ? undefined : await staged.findKid(closedKids);
-  if (kid !== undefined) refuseClosed([kid], closedKids);
-  return await makeGuardedTick(transaction, batch, async (tx) => {
+  if (kid !== undefined) assertNoClosedKids([kid], closedKids);
+  return await writeGuardedTick(transaction, batch, async (tx) => {
     const applyAll = async (changes: readonly PackedMutation[]) => {
       const minions = changes.filter(isPlainMinionChange);
       if (staged.putMinions && minions.length === changes.length) await staged.putMinions(tx, minions);
@@ -109,13 +109,13 @@ export async function applyImport(
     } catch (error) {
       throw asImportError(error);
     }
-    await keepReason(tx, batch.reason);
+    await saveReason(tx, batch.reason);
     await staged.forget();
   });
 }
 
 /** The error for a write that happened between comparing an import and applying it. */
-export function estateChanged(): ColonnadeError {
+export function estateChangedError(): ColonnadeError {
   return new ColonnadeError(
     'precondition_failed',
     'the estate has changed since the import was compared with it; nothing was imported',
@@ -125,5 +125,7 @@ export function estateChanged(): ColonnadeError {
 /** Converts a write conflict to an "estate has changed" error, because no single imported record is at fault. */
 function asImportError(error: unknown): unknown {
   if (!(error instanceof ColonnadeError)) return error;
-  return error.code === 'already_exists' || error.code === 'precondition_failed' ? estateChanged() : error;
+  return error.code === 'already_exists' || error.code === 'precondition_failed'
+    ? estateChangedError()
+    : error;
 }

@@ -8,7 +8,7 @@ import { type ProtectionMutation, protectionMutations } from './protections.ts';
 import { type ReviewMutation, reviewMutations } from './reviews.ts';
 import { type SchemaMutation, schemaMutations } from './schemas.ts';
 import { type TaskMutation, taskMutations } from './tasks.ts';
-import type { Handlers, Packed, Tx } from './tx.ts';
+import type { MutationHandlers, Packed, Tx } from './tx.ts';
 
 export type Mutation =
   | PillarMutation
@@ -23,7 +23,7 @@ export type PackedMutation = Packed<Mutation>;
 /** `watch` lets the guard inspect each mutation before it is applied. */
 export type WatchedTx = Tx & { watch?(mutation: PackedMutation): Promise<void> };
 
-const HANDLERS: Handlers<Mutation> = {
+const HANDLERS: MutationHandlers<Mutation> = {
   ...pillarMutations,
   ...collectionMutations,
   ...fleetMutations,
@@ -43,12 +43,12 @@ export async function applyMutation(tx: WatchedTx, mutation: PackedMutation): Pr
 export function packMutation(mutation: Mutation, packValue: (value: Value) => unknown): PackedMutation {
   const packed = packFields(mutation, packValue);
   if ('record' in mutation) packed.record = packFields(mutation.record, packValue);
-  if (hasOutline(pillarValueOf(mutation) ?? null)) packed.isOutline = true;
+  if (hasOutline(getPillarValue(mutation) ?? null)) packed.isOutline = true;
   return packed as PackedMutation;
 }
 
 /** Returns the pillar value that a mutation writes, if any. */
-export function pillarValueOf(mutation: Mutation): Value | undefined {
+export function getPillarValue(mutation: Mutation): Value | undefined {
   const fields = 'record' in mutation ? mutation.record : mutation;
   return 'value' in fields ? fields.value : undefined;
 }
@@ -57,7 +57,7 @@ export function pillarValueOf(mutation: Mutation): Value | undefined {
  * Identifies the record that a mutation changes. A batch may change a record only once, so that (record, tick)
  * identifies one state.
  */
-export function recordKey(mutation: PackedMutation): string {
+export function getRecordKey(mutation: PackedMutation): string {
   const type = mutation.kind.slice(0, mutation.kind.indexOf('.'));
   const record: Record<string, unknown> = 'record' in mutation ? mutation.record : mutation;
   const { master, id, pid, pillarenv } = record;

@@ -1,16 +1,19 @@
 import { credentialKey, type ReportRow } from '../records/minion-states.ts';
-import type { Rows } from '../records/rows.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 
 type Holder = { master: string } | { service: string };
 
 /** Everything that is known about a token or an enrollment. It replaces the previous note. */
-export type CredentialNote = Holder & { id: string } & Pick<ReportRow, 'kind' | 'expiresAtMs' | 'usedAtMs'>;
+export type CredentialEvidence = Holder & { id: string } & Pick<
+    ReportRow,
+    'kind' | 'expiresAtMs' | 'usedAtMs'
+  >;
 
 /** Ignores IDs that their holder doesn't list, because nothing would ever remove their rows. */
-export async function noteCredentials(
-  rows: Rows,
-  { clock: { incarnation }, credentials = [] }: { clock: Clock; credentials?: readonly CredentialNote[] },
+export async function recordCredentials(
+  rows: RowStore,
+  { clock: { incarnation }, credentials = [] }: { clock: Clock; credentials?: readonly CredentialEvidence[] },
 ): Promise<void> {
   for (const credential of credentials) {
     const { id, kind, expiresAtMs, usedAtMs } = credential;
@@ -24,8 +27,8 @@ export async function noteCredentials(
 }
 
 /** Removes the notes about the IDs that a master or a service no longer lists. */
-export async function forgetCredentials(
-  rows: Rows,
+export async function deleteCredentialEvidence(
+  rows: RowStore,
   before: readonly string[] = [],
   after: readonly string[] = [],
 ): Promise<void> {

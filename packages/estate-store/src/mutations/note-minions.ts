@@ -1,54 +1,57 @@
 import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
 import { readChangeTicks } from '../reads/change-ticks.ts';
 import { GENERATIONS_KEY, type MinionStateRow, masterReportKey } from '../records/minion-states.ts';
-import type { Rows } from '../records/rows.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import { applyOutcome, applyVerdict, blankState } from '../rules/minion-state.ts';
-import { minionCursor } from '../rules/page.ts';
-import { type CredentialNote, noteCredentials } from './note-credentials.ts';
-import { noteRefused } from './note-refused.ts';
-import { noteStatus, type StatusNotes } from './note-status.ts';
+import { applyOutcome, applyVerdict, buildInitialMinionState } from '../rules/minion-state.ts';
+import { toMinionKey } from '../rules/page.ts';
+import { type CredentialEvidence, recordCredentials } from './note-credentials.ts';
+import { recordRefusedMinions } from './note-refused.ts';
+import { type MasterStatusEvidence, recordMasterStatus } from './note-status.ts';
 
 /** Evidence about minions. An unregistered master is ignored, and of an unregistered minion only a failure is kept. */
-export type MinionNotes = StatusNotes & {
+export type MinionEvidence = MasterStatusEvidence & {
   /** The estate's current clock. */
   clock: Clock;
   nowMs: number;
   outcomes?: readonly MinionOutcome[];
   /** Masters that were seen. `servedAtMs` is when one last got a pillar. */
   masters?: readonly { id: string; servedAtMs?: number }[];
-  credentials?: readonly CredentialNote[];
-  /** See `estateNoteVerdicts`. */
+  credentials?: readonly CredentialEvidence[];
+  /** See `estateRecordVerdicts`. */
   generation?: { id: string; verdicts: readonly MinionVerdict[]; end?: { follows?: string } };
   /** Minions whose rows are removed if they are no longer registered. An earlier release leaves such rows behind. */
   doubted?: readonly { master: string; id: string }[];
 };
 
 /** Stores evidence in the caller's transaction, with the same few queries for any number of minions. */
-export async function noteMinions(rows: Rows, evidence: MinionNotes): Promise<void> {
+export async function recordMinionEvidence(rows: RowStore, evidence: MinionEvidence): Promise<void> {
   await recordStates(rows, evidence);
   await recordMasters(rows, evidence);
-  await noteStatus(rows, evidence);
+  await recordMasterStatus(rows, evidence);
   await recordGenerationEnd(rows, evidence);
-  await noteCredentials(rows, evidence);
+  await recordCredentials(rows, evidence);
 }
 
-async function recordStates(rows: Rows, evidence: MinionNotes): Promise<void> {
+async function recordStates(rows: RowStore, evidence: MinionEvidence): Promise<void> {
   const { clock, nowMs, outcomes = [], generation, doubted = [] } = evidence;
   const { incarnation, tick } = clock;
   const minions = [...outcomes, ...(generation?.verdicts ?? []), ...doubted];
-  const registered = await rows.keepKnown('minions', minions.map(minionCursor));
+  const registered = await rows.keepKnown('minions', minions.map(toMinionKey));
   const stored = await rows.getAll('minion_states', [...registered]);
   const changed = new Map<string, MinionStateRow>();
   const updateState = (
     { master, id }: MinionVerdict | MinionOutcome,
     update: (row: MinionStateRow) => MinionStateRow,
   ) => {
-    const key = minionCursor({ master, id });
+    const key = toMinionKey({ master, id });
     if (!registered.has(key)) return;
     const existing = changed.get(key) ?? stored.get(key);
     const isKnown = existing?.incarnation === incarnation;
-    changed.set(key, update(isKnown ? existing : blankState({ master, id }, incarnation, nowMs)));
+    changed.set(
+      key,
+      update(isKnown ? existing : buildInitialMinionState({ master, id }, incarnation, nowMs)),
+    );
   };
   for (const outcome of outcomes) updateState(outcome, (row) => applyOutcome(row, outcome, { tick, nowMs }));
   if (generation !== undefined) {
@@ -59,13 +62,16 @@ async function recordStates(rows: Rows, evidence: MinionNotes): Promise<void> {
     for (const verdict of generation.verdicts)
       updateState(verdict, (row) => applyVerdict(row, verdict, generation.id, findTick));
   }
-  await noteRefused(rows, evidence, registered);
+  await recordRefusedMinions(rows, evidence, registered);
   await rows.putAll('minion_states', [...changed.values()]);
-  for (const key of doubted.map(minionCursor))
+  for (const key of doubted.map(toMinionKey))
     if (!registered.has(key)) await rows.delete('minion_states', key);
 }
 
-async function recordMasters(rows: Rows, { clock: { incarnation }, nowMs, masters = [] }: MinionNotes) {
+async function recordMasters(
+  rows: RowStore,
+  { clock: { incarnation }, nowMs, masters = [] }: MinionEvidence,
+) {
   const registered = await rows.keepKnown(
     'masters',
     masters.map(({ id }) => id),
@@ -84,7 +90,7 @@ async function recordMasters(rows: Rows, { clock: { incarnation }, nowMs, master
 }
 
 /** After a lost report, only a generation of all minions completes the evidence again. */
-async function recordGenerationEnd(rows: Rows, { clock: { incarnation }, generation }: MinionNotes) {
+async function recordGenerationEnd(rows: RowStore, { clock: { incarnation }, generation }: MinionEvidence) {
   if (generation?.end === undefined) return;
   const { follows } = generation.end;
   const last = await rows.get('reports', GENERATIONS_KEY);

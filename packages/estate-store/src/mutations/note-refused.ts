@@ -1,16 +1,16 @@
 import type { KeyPage, MinionOutcome } from '@colonnade/contracts';
 import { compareIds, LIMITS } from '@colonnade/contracts/basics';
-import { parseRefused, type RefusedMinion, refusedKey } from '../records/minion-states.ts';
-import type { Rows } from '../records/rows.ts';
+import { parseRefusedMinions, type RefusedMinion, refusedMinionsKey } from '../records/minion-states.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import { minionCursor, splitMinionKey } from '../rules/page.ts';
+import { splitMinionKey, toMinionKey } from '../rules/page.ts';
 
 /**
  * Keeps the latest failures of each master's unregistered minions, which have no state of their own.
  * @param registered minions that are known to be registered, as `master/id`. Their earlier failures are removed
  */
-export async function noteRefused(
-  rows: Rows,
+export async function recordRefusedMinions(
+  rows: RowStore,
   {
     clock: { incarnation },
     nowMs,
@@ -18,29 +18,29 @@ export async function noteRefused(
   }: { clock: Clock; nowMs: number; outcomes?: readonly MinionOutcome[] },
   registered: ReadonlySet<string>,
 ): Promise<void> {
-  const unregistered = outcomes.filter((outcome) => !registered.has(minionCursor(outcome)));
+  const unregistered = outcomes.filter((outcome) => !registered.has(toMinionKey(outcome)));
   const byMaster = Map.groupBy(unregistered, ({ master }) => master);
   const masters = await rows.keepKnown('masters', [...byMaster.keys()]);
   for (const key of registered) masters.add(splitMinionKey(key).master);
-  const stored = await rows.getAll('reports', [...masters].map(refusedKey));
+  const stored = await rows.getAll('reports', [...masters].map(refusedMinionsKey));
   const changed = [...masters].flatMap((master) => {
-    const before = parseRefused(stored.get(refusedKey(master)), incarnation);
-    const stillUnregistered = before.filter(({ id }) => !registered.has(minionCursor({ master, id })));
+    const before = parseRefusedMinions(stored.get(refusedMinionsKey(master)), incarnation);
+    const stillUnregistered = before.filter(({ id }) => !registered.has(toMinionKey({ master, id })));
     const refused = JSON.stringify(applyOutcomes(stillUnregistered, byMaster.get(master) ?? [], nowMs));
-    return refused === JSON.stringify(before) ? [] : { id: refusedKey(master), incarnation, refused };
+    return refused === JSON.stringify(before) ? [] : { id: refusedMinionsKey(master), incarnation, refused };
   });
   await rows.putAll('reports', changed);
 }
 
 /** Forgets the refused minions whose keys have been deleted. One that never had a key may be a salt-ssh host. */
-export async function noteRefusedKeys(
-  rows: Rows,
+export async function recordRefusedMinionKeys(
+  rows: RowStore,
   page: KeyPage,
   { master, host }: { master: string; host: string },
   { incarnation }: Clock,
 ): Promise<void> {
-  const id = refusedKey(master);
-  const before = parseRefused(await rows.get('reports', id), incarnation);
+  const id = refusedMinionsKey(master);
+  const before = parseRefusedMinions(await rows.get('reports', id), incarnation);
   const after = before.map((minion) => applyPage(minion, page, host));
   if (after.every((minion, index) => minion === before[index])) return;
   const refused = JSON.stringify(after.filter(({ keyHosts }) => keyHosts?.length !== 0));

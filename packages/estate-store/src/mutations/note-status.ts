@@ -1,17 +1,17 @@
 import type { KeyPage, MasterStatus } from '@colonnade/contracts';
-import { type MasterHosts, readHosts } from '../records/master-hosts.ts';
+import { type MasterHosts, parseMasterHosts } from '../records/master-hosts.ts';
 import { masterReportKey } from '../records/minion-states.ts';
-import type { Rows } from '../records/rows.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import { applyKey } from '../rules/minion-keys.ts';
-import { blankState } from '../rules/minion-state.ts';
-import { minionCursor } from '../rules/page.ts';
-import { noteRefusedKeys } from './note-refused.ts';
+import { applyKeyReport } from '../rules/minion-keys.ts';
+import { buildInitialMinionState } from '../rules/minion-state.ts';
+import { toMinionKey } from '../rules/page.ts';
+import { recordRefusedMinionKeys } from './note-refused.ts';
 
 type Status = Omit<MasterStatus, 'at_ms'>;
 type TimeContext = { clock: Clock; nowMs: number };
 
-export type StatusNotes = {
+export type MasterStatusEvidence = {
   status?: Status;
   /** Marks a master's hosts as silent, or forgets them, if their last report is older than these times. */
   silence?: { master: string; silentBeforeMs: number; forgetBeforeMs: number };
@@ -20,7 +20,10 @@ export type StatusNotes = {
 const MAX_HOSTS = 32;
 
 /** Stores what the hosts of a master report, or that they have stopped. */
-export async function noteStatus(rows: Rows, evidence: StatusNotes & TimeContext): Promise<void> {
+export async function recordMasterStatus(
+  rows: RowStore,
+  evidence: MasterStatusEvidence & TimeContext,
+): Promise<void> {
   const { status, silence, nowMs } = evidence;
   if (silence !== undefined)
     await updateHosts(rows, silence.master, evidence, ({ hosts, lockout }) => ({
@@ -35,12 +38,12 @@ export async function noteStatus(rows: Rows, evidence: StatusNotes & TimeContext
   );
   if (status.keys === undefined || status.lockout !== undefined) return;
   await recordKeys(rows, status.keys, { ...status, hosts }, evidence);
-  await noteRefusedKeys(rows, status.keys, status, evidence.clock);
+  await recordRefusedMinionKeys(rows, status.keys, status, evidence.clock);
 }
 
 /** @returns the names of the master's hosts afterward */
 async function updateHosts(
-  rows: Rows,
+  rows: RowStore,
   master: string,
   { clock: { incarnation }, nowMs }: TimeContext,
   change: (before: MasterHosts) => MasterHosts,
@@ -49,7 +52,7 @@ async function updateHosts(
   const id = masterReportKey(master);
   const existing = await rows.get('reports', id);
   const row = existing?.incarnation === incarnation ? existing : { id, incarnation, seenAtMs: nowMs };
-  const after = change(readHosts(row));
+  const after = change(parseMasterHosts(row));
   await rows.put('reports', { ...row, hosts: JSON.stringify(after) });
   return after.hosts.map(({ host }) => host);
 }
@@ -72,7 +75,7 @@ function applyStatus({ hosts, lockout }: MasterHosts, status: Status, atMs: numb
 
 /** Compares a page with every registered minion in its range, and writes only the differences. */
 async function recordKeys(
-  rows: Rows,
+  rows: RowStore,
   page: KeyPage,
   { master, host, hosts }: { master: string; host: string; hosts: readonly string[] },
   { clock: { incarnation }, nowMs }: TimeContext,
@@ -80,12 +83,13 @@ async function recordKeys(
   const minions = await rows.find('minions', {
     where: { master, id: { above: page.after, upTo: page.up_to } },
   });
-  const stored = await rows.getAll('minion_states', minions.map(minionCursor));
+  const stored = await rows.getAll('minion_states', minions.map(toMinionKey));
   const accepted = new Map(page.accepted.map((key) => [key.id, key]));
   const changed = minions.flatMap((minion) => {
-    const existing = stored.get(minionCursor(minion));
-    const row = existing?.incarnation === incarnation ? existing : blankState(minion, incarnation, nowMs);
-    const next = applyKey(row, accepted.get(minion.id), { host, hosts, nowMs });
+    const existing = stored.get(toMinionKey(minion));
+    const row =
+      existing?.incarnation === incarnation ? existing : buildInitialMinionState(minion, incarnation, nowMs);
+    const next = applyKeyReport(row, accepted.get(minion.id), { host, hosts, nowMs });
     return next === row ? [] : next;
   });
   await rows.putAll('minion_states', changed);

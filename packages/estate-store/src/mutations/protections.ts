@@ -1,14 +1,14 @@
-import { ColonnadeError, missing } from '@colonnade/contracts/basics';
+import { ColonnadeError, missingRecordOptions } from '@colonnade/contracts/basics';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
-import { checkExpect } from '../rules/expect.ts';
+import { checkExpectedTick } from '../rules/expect.ts';
 import { requireReviews } from './reviews.ts';
-import type { Expect, Handlers, Tx } from './tx.ts';
+import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
 
 export type ProtectionMutation =
   /** The collection and repository must exist (not_found). Fails with `conflict` while reviews are off. */
-  | { kind: 'protection.put'; expect: Expect; record: ProtectionDraft }
+  | { kind: 'protection.put'; expect: ExpectedTick; record: ProtectionDraft }
   | { kind: 'protection.delete'; id: string; expect: number }
   /**
    * A new open proposal includes its `content`, which is deleted when the proposal ends. Creating one fails with
@@ -27,23 +27,27 @@ export type ProtectionMutation =
    */
   | { kind: 'authority.rotate'; id: string; step: number; scopes: readonly string[] };
 
-export const protectionMutations: Handlers<ProtectionMutation> = {
+export const protectionMutations: MutationHandlers<ProtectionMutation> = {
   /** @throws ColonnadeError conflict | already_exists | not_found | precondition_failed */
   async 'protection.put'({ rows, tick }, { expect, record }) {
     await requireReviews(rows);
     const existing = await rows.get('protections', record.id);
-    checkExpect('protection', existing, expect);
+    checkExpectedTick('protection', existing, expect);
     const { collection, via } = record;
     if (collection !== undefined && (await rows.getTick('collections', collection)) === undefined)
-      throw new ColonnadeError('not_found', 'no such collection', missing('collection', 'collection'));
+      throw new ColonnadeError(
+        'not_found',
+        'no such collection',
+        missingRecordOptions('collection', 'collection'),
+      );
     if (via !== undefined && (await rows.getTick('repositories', via)) === undefined)
-      throw new ColonnadeError('not_found', 'no such repository', missing('repository', 'via'));
+      throw new ColonnadeError('not_found', 'no such repository', missingRecordOptions('repository', 'via'));
     await rows.put('protections', { ...record, createdTick: existing?.createdTick ?? tick, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
   async 'protection.delete'({ rows }, { id, expect }) {
-    checkExpect('protection', await rows.getTick('protections', id), expect);
+    checkExpectedTick('protection', await rows.getTick('protections', id), expect);
     await rows.delete('protections', id);
   },
 
@@ -51,7 +55,7 @@ export const protectionMutations: Handlers<ProtectionMutation> = {
   async 'proposal.put'({ rows, tick }, { expect, record, content }) {
     if (expect === 'absent') await requireReviews(rows);
     const { id, state } = record;
-    checkExpect('proposal', await rows.getTick('proposals', id), expect);
+    checkExpectedTick('proposal', await rows.getTick('proposals', id), expect);
     await rows.put('proposals', { ...record, tick });
     if (state !== 'open') await rows.delete('proposed', id);
     else if (content !== undefined) await rows.put('proposed', { id, content, tick });
@@ -67,7 +71,7 @@ export const protectionMutations: Handlers<ProtectionMutation> = {
 /**
  * Closes the open proposals for a pillar that was just encrypted or purged, because they may contain its plain value.
  */
-export async function closeProposalsOf({ rows, tick }: Tx, pid: string): Promise<void> {
+export async function closePillarProposals({ rows, tick }: Tx, pid: string): Promise<void> {
   for (const { id, pids } of await rows.find('proposals', { where: { state: 'open' } })) {
     if (!pids.includes(pid)) continue;
     await rows.set('proposals', id, { state: 'closed', tick });

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { appliedKey } from '../records/former.ts';
+import { toAppliedKey } from '../records/former.ts';
 import type { RepositoryRecord } from '../records/records.ts';
-import type { Rows } from '../records/rows.ts';
-import { checkExpect } from '../rules/expect.ts';
-import type { Expect, Handlers } from './tx.ts';
+import type { RowStore } from '../records/rows.ts';
+import { checkExpectedTick } from '../rules/expect.ts';
+import type { ExpectedTick, MutationHandlers } from './tx.ts';
 
 export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts'>;
 
@@ -12,11 +12,11 @@ export type ReviewMutation =
   /** Turning reviews off fails with `conflict` while any record needs them. */
   | { kind: 'reviews.switch'; isOn: boolean }
   /** Keeps the record of the last applied commit. Fails with `conflict` while reviews are off. */
-  | { kind: 'repository.put'; expect: Expect; record: RepositoryDraft }
+  | { kind: 'repository.put'; expect: ExpectedTick; record: RepositoryDraft }
   | { kind: 'repository.applied'; id: string; expect: number; commit: string; comparedTick: number }
   | { kind: 'repository.delete'; id: string; expect: number | undefined };
 
-export const reviewMutations: Handlers<ReviewMutation> = {
+export const reviewMutations: MutationHandlers<ReviewMutation> = {
   /** @throws ColonnadeError conflict */
   async 'reviews.switch'({ rows }, { isOn }) {
     if (!isOn) {
@@ -33,7 +33,7 @@ export const reviewMutations: Handlers<ReviewMutation> = {
   async 'repository.put'({ rows, tick }, { expect, record }) {
     await requireReviews(rows);
     const existing = await rows.get('repositories', record.id);
-    checkExpect('repository', existing, expect);
+    checkExpectedTick('repository', existing, expect);
     const ownsSince =
       existing && isDeepStrictEqual(getScopeKeys(existing), getScopeKeys(record)) ? existing.ownsSince : tick;
     await rows.put('repositories', { ...existing, ...record, ownsSince, tick });
@@ -41,20 +41,20 @@ export const reviewMutations: Handlers<ReviewMutation> = {
 
   /** @throws ColonnadeError not_found | precondition_failed */
   async 'repository.applied'({ rows, tick }, { id, expect, commit: appliedCommit, comparedTick }) {
-    checkExpect('repository', await rows.getTick('repositories', id), expect);
+    checkExpectedTick('repository', await rows.getTick('repositories', id), expect);
     await rows.set('repositories', id, { appliedCommit, comparedTick, appliedTick: tick, tick });
-    await rows.put('notes', { id: appliedKey(tick), reason: appliedCommit, tick });
+    await rows.put('notes', { id: toAppliedKey(tick), reason: appliedCommit, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
   async 'repository.delete'({ rows }, { id, expect }) {
-    checkExpect('repository', await rows.getTick('repositories', id), expect);
+    checkExpectedTick('repository', await rows.getTick('repositories', id), expect);
     await rows.delete('repositories', id);
   },
 };
 
 /** @throws ColonnadeError conflict */
-export async function requireReviews(rows: Rows): Promise<void> {
+export async function requireReviews(rows: RowStore): Promise<void> {
   if (await rows.hasReviews()) return;
   throw new ColonnadeError('conflict', 'reviews are off; run "colonnade review enable" first');
 }

@@ -1,25 +1,25 @@
-import { ColonnadeError, collectionEnv, LIMITS, missing } from '@colonnade/contracts/basics';
+import { ColonnadeError, collectionEnv, LIMITS, missingRecordOptions } from '@colonnade/contracts/basics';
 import type { SchemaRecord } from '../records/records.ts';
-import { checkExpect } from '../rules/expect.ts';
-import { keepFormer } from './former.ts';
+import { checkExpectedTick } from '../rules/expect.ts';
+import { savePreviousState } from './former.ts';
 import { requireReviews } from './reviews.ts';
-import type { Expect, Handlers, Tx } from './tx.ts';
+import type { ExpectedTick, MutationHandlers, Tx } from './tx.ts';
 
 export type SchemaDraft = Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>;
 
 /** Like a pillar mutation, each of these records the change key of its scope. */
 export type SchemaMutation =
   /** Fails with `conflict` while reviews are off, because earlier releases would write without checking the schema. */
-  | { kind: 'schema.put'; expect: Expect; record: SchemaDraft }
+  | { kind: 'schema.put'; expect: ExpectedTick; record: SchemaDraft }
   | { kind: 'schema.delete'; id: string; expect: number | undefined };
 
-export const schemaMutations: Handlers<SchemaMutation> = {
+export const schemaMutations: MutationHandlers<SchemaMutation> = {
   /** @throws ColonnadeError conflict | too_large | already_exists | not_found | precondition_failed */
   async 'schema.put'(tx, { expect, record }) {
     const { rows, by: updatedBy, atMs: updatedAtMs, tick } = tx;
     await requireReviews(rows);
     const existing = await rows.get('schemas', record.id);
-    checkExpect('schema', existing, expect);
+    checkExpectedTick('schema', existing, expect);
     const maxSchemas = LIMITS.pillarSchemas;
     if (existing === undefined && (await rows.count('schemas', {}, maxSchemas)) === maxSchemas)
       throw new ColonnadeError(
@@ -27,27 +27,27 @@ export const schemaMutations: Handlers<SchemaMutation> = {
         `an estate can have at most ${maxSchemas} schemas; delete some first`,
       );
     await markScopeChanged(tx, record);
-    await keepFormer(tx, 'schemas', existing);
+    await savePreviousState(tx, 'schemas', existing);
     await rows.put('schemas', { ...record, updatedBy, updatedAtMs, tick });
   },
 
   /** @throws ColonnadeError not_found | precondition_failed */
   async 'schema.delete'(tx, { id, expect }) {
     const existing = await tx.rows.get('schemas', id);
-    checkExpect('schema', existing, expect);
+    checkExpectedTick('schema', existing, expect);
     if (existing !== undefined) await deleteSchema(tx, existing);
   },
 };
 
 /** Must be called while the collection still exists. */
-export async function deleteSchemasOf(tx: Tx, collectionId: string): Promise<void> {
+export async function deleteCollectionSchemas(tx: Tx, collectionId: string): Promise<void> {
   for (const schema of await tx.rows.find('schemas', { where: { collectionId } }))
     await deleteSchema(tx, schema);
 }
 
 async function deleteSchema(tx: Tx, schema: SchemaRecord): Promise<void> {
   await markScopeChanged(tx, schema);
-  await keepFormer(tx, 'schemas', schema, { isDeleted: true });
+  await savePreviousState(tx, 'schemas', schema, { isDeleted: true });
   await tx.rows.delete('schemas', schema.id);
 }
 
@@ -56,6 +56,6 @@ async function markScopeChanged(tx: Tx, { collectionId }: SchemaDraft): Promise<
   if (collectionId === undefined) return tx.change('scope:base');
   const collection = await tx.rows.get('collections', collectionId);
   if (collection === undefined)
-    throw new ColonnadeError('not_found', 'there is no such collection', missing('collection'));
+    throw new ColonnadeError('not_found', 'there is no such collection', missingRecordOptions('collection'));
   tx.change(`scope:${collectionEnv(collectionId, collection.owner)}`);
 }

@@ -1,6 +1,11 @@
 import type { HistoryStore, Retention } from '../port-history.ts';
-import type { Rows } from '../records/rows.ts';
-import { checkRetention, cutOf, TRIM_PILLARS, TRIM_VERSIONS } from '../rules/retention.ts';
+import type { RowStore } from '../records/rows.ts';
+import {
+  checkRetention,
+  computeTrimCutoff,
+  MAX_TRIM_PILLARS,
+  MAX_TRIM_VERSIONS,
+} from '../rules/retention.ts';
 
 /**
  * Trims one batch of history. This needs no transaction, because it removes only old versions, and nothing but a purge
@@ -8,21 +13,21 @@ import { checkRetention, cutOf, TRIM_PILLARS, TRIM_VERSIONS } from '../rules/ret
  * @returns the number of versions removed, and the pid to continue after (undefined when done)
  */
 export async function trimHistory(
-  rows: Rows,
+  rows: RowStore,
   { retention, after }: { retention: Retention; after: string | undefined },
 ): ReturnType<HistoryStore['trimHistory']> {
   checkRetention(retention);
   let removed = 0;
   let lastPid = after;
-  for (let scanned = 0; scanned < TRIM_PILLARS; scanned++) {
+  for (let scanned = 0; scanned < MAX_TRIM_PILLARS; scanned++) {
     const [next] = await rows.find('marks', { where: { pid: { above: lastPid ?? '' } }, limit: 1 });
     if (next === undefined) {
-      removed += await trimPreviousStates(rows, retention, TRIM_VERSIONS - removed);
-      return { removed, next: removed === TRIM_VERSIONS ? (lastPid ?? '') : undefined };
+      removed += await trimPreviousStates(rows, retention, MAX_TRIM_VERSIONS - removed);
+      return { removed, next: removed === MAX_TRIM_VERSIONS ? (lastPid ?? '') : undefined };
     }
-    removed += await trimPillar(rows, next.pid, retention, TRIM_VERSIONS - removed);
+    removed += await trimPillar(rows, next.pid, retention, MAX_TRIM_VERSIONS - removed);
     // This pillar may have more versions to remove, so the next batch starts with it.
-    if (removed === TRIM_VERSIONS) return { removed, next: lastPid ?? '' };
+    if (removed === MAX_TRIM_VERSIONS) return { removed, next: lastPid ?? '' };
     lastPid = next.pid;
   }
   return { removed, next: lastPid };
@@ -31,14 +36,14 @@ export async function trimHistory(
 /**
  * Trims the former states of minions, collections and masters, by age only. Runs after the pillar versions are trimmed.
  */
-async function trimPreviousStates(rows: Rows, { beforeMs }: Retention, limit: number): Promise<number> {
+async function trimPreviousStates(rows: RowStore, { beforeMs }: Retention, limit: number): Promise<number> {
   if (beforeMs === undefined) return 0;
   const expired = await rows.find('former', { where: { endedAtMs: { below: beforeMs } }, limit });
   return expired.length === 0 ? 0 : await rows.remove('former', { id: expired.map(({ id }) => id) });
 }
 
 async function trimPillar(
-  rows: Rows,
+  rows: RowStore,
   pid: string,
   { keep, beforeMs }: Retention,
   limit: number,
@@ -47,7 +52,7 @@ async function trimPillar(
     (await rows.find('marks', { where: { pid, ...where }, order: 'last', skip, limit: 1 }))[0];
   const newest = await findNewest({});
   if (newest === undefined) return 0;
-  const { upTo, whole } = cutOf({
+  const { upTo, whole } = computeTrimCutoff({
     newest,
     beyondKeep: keep === undefined ? undefined : (await findNewest({}, keep))?.tick,
     beforeTime:

@@ -1,20 +1,20 @@
 import type { Value } from '@colonnade/value';
-import type { Await } from '../records/await.ts';
-import type { PillarPlace, PillarRecord, VersionOp } from '../records/pillars.ts';
+import type { Awaitable } from '../records/await.ts';
+import type { PillarAddress, PillarRecord, VersionOp } from '../records/pillars.ts';
 import type { JsonField } from '../records/records.ts';
-import type { Rows } from '../records/rows.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { ChangeKey } from '../records/traces.ts';
 
 /**
  * The tick that a record is expected to have. `absent` means that the record must not exist. Undefined means that it
  * must exist, at any tick.
  */
-export type Expect = number | 'absent' | undefined;
+export type ExpectedTick = number | 'absent' | undefined;
 
 /** The context of a mutation: the open transaction, and the values shared by the whole batch. */
 export type Tx = {
-  rows: Rows;
-  pillars: Pillars;
+  rows: RowStore;
+  pillars: PillarWriter;
   tick: number;
   by: string;
   atMs: number;
@@ -36,7 +36,7 @@ export type Packed<M> = {
 /** Facts about a value that cannot be seen once it is packed. */
 type ValueFlags = { isOutline?: true };
 
-export type Handlers<M extends { kind: string }> = {
+export type MutationHandlers<M extends { kind: string }> = {
   readonly [K in M['kind']]: (
     tx: Tx,
     mutation: Packed<Extract<M, { kind: K }>> & ValueFlags,
@@ -44,34 +44,38 @@ export type Handlers<M extends { kind: string }> = {
 };
 
 /** A pillar without the fields that the write fills in. */
-export type PillarDraft = PillarPlace & Pick<PillarRecord, 'pid' | 'isSecret'> & { value: Value };
+export type PillarDraft = PillarAddress & Pick<PillarRecord, 'pid' | 'isSecret'> & { value: Value };
 
 /** A pillar as it was before a change. */
-export type Before = Pick<PillarRecord, 'pillarenv' | 'isSecret' | 'tick'>;
+export type PreviousPillarState = Pick<PillarRecord, 'pillarenv' | 'isSecret' | 'tick'>;
 
 /** An adapter's write operations on pillars and their versions. Each change gets the batch's tick, user and time. */
-export type Pillars = {
+export type PillarWriter = {
   /** Also true for deleted pillars, because their versions remain. */
-  isUsed(pid: string): Await<boolean>;
+  isUsed(pid: string): Awaitable<boolean>;
   /** Returns the newest version, even of a deleted pillar. */
-  last(pid: string): Await<Pick<PillarRecord, 'tick' | 'createdBy' | 'createdAtMs'> | undefined>;
+  last(pid: string): Awaitable<Pick<PillarRecord, 'tick' | 'createdBy' | 'createdAtMs'> | undefined>;
   /**
    * Inserts a pillar and its first version.
    * @throws ColonnadeError already_exists | conflict (pid used before)
    */
-  insert(draft: Packed<PillarDraft>, creation: { by: string; atMs: number }, op: VersionOp): Await<void>;
+  insert(draft: Packed<PillarDraft>, creation: { by: string; atMs: number }, op: VersionOp): Awaitable<void>;
   /**
    * Updates a pillar and records a version. Does nothing if the pillar does not exist.
    * @returns the previous state, which is safe to check afterward because a refusal rolls back the whole batch
    * @throws ColonnadeError already_exists
    */
-  change(pid: string, change: Partial<Packed<PillarDraft>>, op: VersionOp): Await<Before | undefined>;
+  change(
+    pid: string,
+    change: Partial<Packed<PillarDraft>>,
+    op: VersionOp,
+  ): Awaitable<PreviousPillarState | undefined>;
   /** Deletes a pillar and records a version with its last contents. */
-  delete(pid: string): Await<Before | undefined>;
+  delete(pid: string): Awaitable<PreviousPillarState | undefined>;
   /** Deletes a pillar and its whole history. */
-  purge(pid: string): Await<Before | undefined>;
+  purge(pid: string): Awaitable<PreviousPillarState | undefined>;
   /** Erases the values of either the plain versions and outlines, or all versions except the current one. */
-  empty(pid: string, selection: 'plain' | 'earlier'): Await<void>;
+  empty(pid: string, selection: 'plain' | 'earlier'): Awaitable<void>;
   /** Whether a scope changed after a tick, or undefined if that is no longer known. */
-  hasChanged(pillarenv: string, since: number): Await<boolean | undefined>;
+  hasChanged(pillarenv: string, since: number): Awaitable<boolean | undefined>;
 };

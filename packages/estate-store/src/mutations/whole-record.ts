@@ -9,7 +9,7 @@ type MissingFields<K extends PutMutation['kind'], R> = Exclude<keyof MutationDra
  * wherever a stored record is replaced by one that is built field by field, or a new field would be erased there.
  * @param _none if the compiler asks for a third argument, add the field that it names to the record instead
  */
-export function wholeRecord<K extends PutMutation['kind'], R extends MutationDraft<K>>(
+export function requireAllFields<K extends PutMutation['kind'], R extends MutationDraft<K>>(
   _kind: K,
   record: R,
   ..._none: [MissingFields<K, R>] extends [never] ? [] : [missingField: MissingFields<K, R>]

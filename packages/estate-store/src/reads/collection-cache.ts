@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { CollectionRecord } from '../records/records.ts';
-import type { Rows } from '../records/rows.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import type { ReadClock } from '../rules/clock.ts';
-import { readChanged } from './snapshot.ts';
+import type { ClockState } from '../rules/clock.ts';
+import { readChangedKeys } from './snapshot.ts';
 
 /** The collections at every tick from `from` up to `clock`. */
 type Entry = { collections: readonly CollectionRecord[]; from: number; clock: Clock };
@@ -23,10 +23,10 @@ export function createCollectionCache() {
   return {
     recall: lookUp,
     /** @param rows a snapshot at `clock` */
-    async read(rows: Rows, clock: ReadClock): Promise<Entry> {
+    async read(rows: RowStore, clock: ClockState): Promise<Entry> {
       const [previous, current] = [cached, lookUp(clock)];
       if (current !== undefined) return current;
-      const changed = await readChanged(rows, clock, previous?.clock);
+      const changed = await readChangedKeys(rows, clock, previous?.clock);
       if (previous !== undefined && changed !== 'all' && !changed.includes('collections'))
         return { ...previous, clock };
       // Unchanged records stay the same objects too, so that callers can keep what they have derived from them.

@@ -1,17 +1,17 @@
 import type { PillarVersion } from '../records/pillars.ts';
-import type { Rows } from '../records/rows.ts';
-import { checkLimit, type Page, type PageRequest } from '../rules/page.ts';
+import type { RowStore } from '../records/rows.ts';
+import { checkPageLimit, type Page, type PageRequest } from '../rules/page.ts';
 
 /**
  * Lists the pillars whose last version is a deletion.
  * @throws ColonnadeError `bad_request` for an invalid limit
  */
 export async function listDeleted(
-  rows: Rows,
+  rows: RowStore,
   { name }: { name?: string },
   { after = '', limit }: PageRequest,
 ): Promise<Page<PillarVersion>> {
-  checkLimit(limit);
+  checkPageLimit(limit);
   const deletions = await rows.findDeletions({ name, after, limit });
   const versions: PillarVersion[] = [];
   for (const pid of new Set(deletions)) {

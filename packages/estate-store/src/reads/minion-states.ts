@@ -1,27 +1,27 @@
-import type { MinionFault, MinionStateName } from '@colonnade/contracts';
+import type { MinionFailureKind, MinionStateName } from '@colonnade/contracts';
 import {
   credentialKey,
   GENERATIONS_KEY,
   type MinionStateRow,
   masterReportKey,
-  parseRefused,
-  refusedKey,
+  parseRefusedMinions,
+  refusedMinionsKey,
 } from '../records/minion-states.ts';
-import type { Range, Where } from '../records/rows.ts';
-import { minionCursor } from '../rules/page.ts';
-import type { Read } from './records.ts';
+import type { RangeCondition, Where } from '../records/rows.ts';
+import { toMinionKey } from '../rules/page.ts';
+import type { ReadRunner } from './records.ts';
 
 /** The selections that have an index. */
-export type StateFilter =
-  | { state: MinionStateName; master?: string; id?: Range; changedGeneration?: string }
+export type MinionStateFilter =
+  | { state: MinionStateName; master?: string; id?: RangeCondition; changedGeneration?: string }
   | { rekeyedAtMs: { from: number } }
-  | { fault: MinionFault; sinceMs: number }
+  | { fault: MinionFailureKind; sinceMs: number }
   | { isRejected: true };
 
-export type StateReads = ReturnType<typeof createStateReads>;
+export type MinionStateReads = ReturnType<typeof createMinionStateReads>;
 
 /** Reads the evidence about minions. Every read ignores the rows of other incarnations. */
-export function createStateReads(read: Read) {
+export function createMinionStateReads(read: ReadRunner) {
   const matchIncarnation = <R extends { incarnation: string }>(row: R | undefined, incarnation: string) =>
     row?.incarnation === incarnation ? row : undefined;
   const getReports = (incarnation: string, keys: readonly string[]) =>
@@ -33,20 +33,22 @@ export function createStateReads(read: Read) {
     /** Returns the row of each minion, in the same order. */
     getMinionStates: (incarnation: string, minions: readonly { master: string; id: string }[]) =>
       read(async (rows): Promise<(MinionStateRow | undefined)[]> => {
-        const keys = minions.map(minionCursor);
+        const keys = minions.map(toMinionKey);
         const states = await rows.getAll('minion_states', keys);
         return keys.map((key) => matchIncarnation(states.get(key), incarnation));
       }),
-    countMinionStates: (incarnation: string, filter: StateFilter) =>
+    countMinionStates: (incarnation: string, filter: MinionStateFilter) =>
       read((rows) => rows.count('minion_states', toWhere(incarnation, filter))),
-    findMinionStates: (incarnation: string, filter: StateFilter, limit: number) =>
+    findMinionStates: (incarnation: string, filter: MinionStateFilter, limit: number) =>
       read((rows) => rows.find('minion_states', { where: toWhere(incarnation, filter), limit })),
     /** Returns the report of each master, in the same order. */
     getMasterReports: (incarnation: string, masters: readonly string[]) =>
       getReports(incarnation, masters.map(masterReportKey)),
     /** Returns the latest failures of a master's unregistered minions. Some may have been registered since. */
     getRefusedMinions: (incarnation: string, master: string) =>
-      read(async (rows) => parseRefused(await rows.get('reports', refusedKey(master)), incarnation)),
+      read(async (rows) =>
+        parseRefusedMinions(await rows.get('reports', refusedMinionsKey(master)), incarnation),
+      ),
     /** Returns the note about each token or enrollment, in the same order. */
     getCredentials: (incarnation: string, ids: readonly string[]) =>
       getReports(incarnation, ids.map(credentialKey)),
@@ -58,7 +60,7 @@ export function createStateReads(read: Read) {
   };
 }
 
-function toWhere(incarnation: string, filter: StateFilter): Where {
+function toWhere(incarnation: string, filter: MinionStateFilter): Where {
   if (!('fault' in filter)) return { incarnation, ...filter };
   return { incarnation, state: 'failed', fault: filter.fault, failedAtMs: { from: filter.sinceMs } };
 }

@@ -1,15 +1,15 @@
-import type { NewestAsk, VersionSource } from '../records/history-rows.ts';
-import type { VersionMark } from '../records/pillars.ts';
-import type { Rows } from '../records/rows.ts';
+import type { NewestVersionsQuery, VersionSource } from '../records/history-rows.ts';
+import type { VersionMetadata } from '../records/pillars.ts';
+import type { RowStore } from '../records/rows.ts';
 
 const RELOCATION_BATCH_SIZE = 500;
 
 /** Lists the versions that entered, changed in or left these scopes. */
 export async function listNewestChanges(
-  rows: Rows,
+  rows: RowStore,
   scopes: readonly string[],
-  query: NewestAsk,
-): Promise<VersionMark[]> {
+  query: NewestVersionsQuery,
+): Promise<VersionMetadata[]> {
   const inside = await findNewest(rows, scopes, query);
   const departures = await findDepartures(rows, scopes, {
     ...query,
@@ -21,7 +21,11 @@ export async function listNewestChanges(
 }
 
 /** Sorts the whole period only if the page reaches back to its start, so that a long period costs no more. */
-async function findNewest(rows: Rows, source: VersionSource, query: NewestAsk): Promise<VersionMark[]> {
+async function findNewest(
+  rows: RowStore,
+  source: VersionSource,
+  query: NewestVersionsQuery,
+): Promise<VersionMetadata[]> {
   const { sinceMs = -Infinity, ...unbounded } = query;
   const versions = await rows.findNewest(source, unbounded);
   const inPeriod = versions.filter(({ updatedAtMs }) => updatedAtMs >= sinceMs);
@@ -31,11 +35,11 @@ async function findNewest(rows: Rows, source: VersionSource, query: NewestAsk): 
 }
 
 async function findDepartures(
-  rows: Rows,
+  rows: RowStore,
   scopes: readonly string[],
-  query: NewestAsk,
-): Promise<VersionMark[]> {
-  const departures: VersionMark[] = [];
+  query: NewestVersionsQuery,
+): Promise<VersionMetadata[]> {
+  const departures: VersionMetadata[] = [];
   let { after } = query;
   do {
     const relocations = await findNewest(rows, 'relocations', {

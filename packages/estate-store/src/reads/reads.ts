@@ -1,25 +1,25 @@
 import { hasOutline, LIMITS, readOutline } from '@colonnade/contracts';
-import { canonicalText } from '@colonnade/value';
+import { stringifyCanonical } from '@colonnade/value';
 import type { EstateStore, PillarFilter } from '../port.ts';
-import { type BulkReads, type PickReads, type PillarSearch, SEARCH_SLICE } from '../port-bulk.ts';
-import type { Await } from '../records/await.ts';
-import { appliedKey } from '../records/former.ts';
+import { type BulkReads, type PickReads, type PillarSearch, SEARCH_SLICE_SIZE } from '../port-bulk.ts';
+import type { Awaitable } from '../records/await.ts';
+import { toAppliedKey } from '../records/former.ts';
 import type { CollectionRecord } from '../records/records.ts';
-import type { Rows, Where } from '../records/rows.ts';
-import type { ReadClock } from '../rules/clock.ts';
-import { checkLimit, type PageRequest } from '../rules/page.ts';
+import type { RowStore, Where } from '../records/rows.ts';
+import type { ClockState } from '../rules/clock.ts';
+import { checkPageLimit, type PageRequest } from '../rules/page.ts';
 import { listDeleted } from './deleted.ts';
 import { findMoves, readReasons, readStates } from './former.ts';
-import { createStateReads, type StateReads } from './minion-states.ts';
+import { createMinionStateReads, type MinionStateReads } from './minion-states.ts';
 import { listNewestChanges } from './newest-changes.ts';
 import { createPickReads } from './picks.ts';
-import { createRecordReads, type Read, type RecordReads, readPage } from './records.ts';
+import { createRecordReads, type ReadRunner, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, listScopePids, readScopePage } from './scope-history.ts';
 
 /** The reads that are implemented the same way on every database. */
 type Reads = RecordReads &
   Omit<PickReads, 'listCollections'> &
-  StateReads &
+  MinionStateReads &
   Pick<
     EstateStore,
     | ('getPillar' | 'findPillar' | 'listPillars' | 'searchPillars' | 'listVersions' | 'getVersion')
@@ -34,13 +34,13 @@ type Reads = RecordReads &
  * @param readInSnapshot runs several queries against the same snapshot
  */
 export function createReads(
-  read: Read,
-  readInSnapshot: <T>(run: (rows: Rows, clock: ReadClock) => Await<T>) => Promise<T>,
+  read: ReadRunner,
+  readInSnapshot: <T>(run: (rows: RowStore, clock: ClockState) => Awaitable<T>) => Promise<T>,
 ): Reads {
   return {
     ...createRecordReads(read),
     ...createPickReads(read),
-    ...createStateReads(read),
+    ...createMinionStateReads(read),
     getPillar: (pid) => read((rows) => rows.get('pillars', pid)),
     findPillar: (tgtType, tgtId, name, pillarenv) =>
       read(async (rows) => (await rows.find('pillars', { where: { tgtType, tgtId, name, pillarenv } }))[0]),
@@ -82,7 +82,7 @@ export function createReads(
     readStates: (table, key) => readInSnapshot((rows) => readStates(rows, table, key)),
     findMoves: (key) => readInSnapshot((rows) => findMoves(rows, key)),
     readReasons: (ticks) => read((rows) => readReasons(rows, ticks)),
-    wasApplied: (tick) => read((rows) => rows.has('notes', { id: appliedKey(tick) })),
+    wasApplied: (tick) => read((rows) => rows.has('notes', { id: toAppliedKey(tick) })),
     getLease: (name) => read((rows) => rows.get('leases', name)),
     getBranch: (id) => readInSnapshot((rows) => readBranch(rows, id)),
     findIdempotent: (scope) =>
@@ -96,7 +96,7 @@ export function createReads(
 }
 
 /** Another program's pillars have no pid until they are adopted, and are not listed. */
-function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, page: PageRequest) {
+function listPillars(rows: RowStore, { tgtTypes, master, ...rest }: PillarFilter, page: PageRequest) {
   // Nearly all pillars belong to minions. Adding a condition on the target makes MongoDB use an index that can skip
   // those pillars.
   const tgtId = rest.tgtId ?? (tgtTypes.includes('minion') ? undefined : { from: '' });
@@ -107,18 +107,18 @@ function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, pa
 /**
  * Rechecks each value, because on MongoDB an earlier release leaves the indexed flag set when it replaces an outline.
  */
-async function listOutlines(rows: Rows, page: PageRequest) {
+async function listOutlines(rows: RowStore, page: PageRequest) {
   const result = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
   return { ...result, rows: result.rows.filter(({ value }) => hasOutline(value)) };
 }
 
 /** Scans only the named scopes or the next slice, so that the time does not grow with the estate. */
 async function searchPillars(
-  rows: Rows,
+  rows: RowStore,
   search: PillarSearch,
   { after = '', limit }: PageRequest,
 ): ReturnType<BulkReads['searchPillars']> {
-  checkLimit(limit);
+  checkPageLimit(limit);
   const { tgtTypes, pillarenvs, name, namePrefix, value, createdBy, updatedBy, sinceMs, untilMs } = search;
   const where: Where = {
     tgtType: tgtTypes,
@@ -133,24 +133,28 @@ async function searchPillars(
   // Scopes are indexed. MongoDB cannot match values, so a value search scans slice by slice.
   if (pillarenvs !== undefined && value === undefined)
     return await readPage(rows, 'pillars', where, { after, limit });
-  const result = await rows.search(where, { after, limit, among: SEARCH_SLICE });
+  const result = await rows.search(where, { after, limit, among: SEARCH_SLICE_SIZE });
   const outlines = value === undefined ? [] : await searchOutlines(rows, where, value, after);
   const matches = [...result.rows, ...outlines].sort((a, b) => (a.pid < b.pid ? -1 : 1)).slice(0, limit);
   return { rows: matches, next: matches.length === limit ? matches.at(-1)?.pid : result.last };
 }
 
 /** Finds the outlines in a slice that contain a string. Their `$enc` is not searched. */
-async function searchOutlines(rows: Rows, where: Where, substring: string, after: string) {
+async function searchOutlines(rows: RowStore, where: Where, substring: string, after: string) {
   const outlineFilter = { ...where, value: {}, isSecret: true, hasOutline: true };
-  const result = await rows.search(outlineFilter, { after, limit: SEARCH_SLICE, among: SEARCH_SLICE });
+  const result = await rows.search(outlineFilter, {
+    after,
+    limit: SEARCH_SLICE_SIZE,
+    among: SEARCH_SLICE_SIZE,
+  });
   return result.rows.filter(({ value }) => {
     const outline = readOutline(value);
-    return outline !== undefined && canonicalText(outline.value).includes(substring);
+    return outline !== undefined && stringifyCanonical(outline.value).includes(substring);
   });
 }
 
 /** Returns the path from the root to the collection. */
-async function readBranch(rows: Rows, id: string): Promise<CollectionRecord[]> {
+async function readBranch(rows: RowStore, id: string): Promise<CollectionRecord[]> {
   const branch: CollectionRecord[] = [];
   for (
     let currentId: string | undefined = id;

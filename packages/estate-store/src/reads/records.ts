@@ -1,10 +1,16 @@
 import type { ProposalState } from '@colonnade/contracts';
-import type { Await } from '../records/await.ts';
-import { keyOf, type MinionRecord, type RowOf, type Table, type TaskState } from '../records/records.ts';
-import type { MinionAsk, Rows, Where } from '../records/rows.ts';
-import { checkLimit, cutPage, minionCursor, type Page, type PageRequest } from '../rules/page.ts';
+import type { Awaitable } from '../records/await.ts';
+import {
+  getRowKey,
+  type MinionRecord,
+  type RowByTable,
+  type Table,
+  type TaskState,
+} from '../records/records.ts';
+import type { MembershipQuery, RowStore, Where } from '../records/rows.ts';
+import { checkPageLimit, type Page, type PageRequest, toMinionKey, toPage } from '../rules/page.ts';
 
-export type Read = <T>(run: (rows: Rows) => Await<T>) => Promise<T>;
+export type ReadRunner = <T>(run: (rows: RowStore) => Awaitable<T>) => Promise<T>;
 
 export type MinionFilter = {
   master?: string;
@@ -21,10 +27,10 @@ const MAX_COUNT = 1_000_000;
 export type RecordReads = ReturnType<typeof createRecordReads>;
 
 /** The record reads shared by all databases. Pages and lists are in key order. */
-export function createRecordReads(read: Read) {
+export function createRecordReads(read: ReadRunner) {
   const listPage = <T extends Table>(table: T, where: Where, pageRequest: PageRequest) =>
     read((rows) => readPage(rows, table, where, pageRequest));
-  const toKey = (master: string, id: string) => minionCursor({ master, id });
+  const toKey = (master: string, id: string) => toMinionKey({ master, id });
   return {
     getCollection: (id: string) => read((rows) => rows.get('collections', id)),
     listChildren: (parentId: readonly string[]) =>
@@ -46,7 +52,7 @@ export function createRecordReads(read: Read) {
       read(
         async (rows) => (await rows.find('minions', { where: { master, id }, skip: n - 1, limit: 1 }))[0]?.id,
       ),
-    hasMinion: (query: MinionAsk) => read((rows) => rows.hasMinion(query)),
+    hasMinion: (query: MembershipQuery) => read((rows) => rows.hasMinion(query)),
     countMinions: (filter: { master?: string } = {}) =>
       read((rows) => rows.count('minions', filter, MAX_COUNT)),
     /**
@@ -85,9 +91,9 @@ export function createRecordReads(read: Read) {
       { after: below, from, limit }: PageRequest & { from?: string },
     ) =>
       read(async (rows) => {
-        checkLimit(limit);
+        checkPageLimit(limit);
         const query = { where: { state, id: { below, from } }, order: 'last', limit: limit + 1 } as const;
-        return cutPage(await rows.find('proposals', query), limit, ({ id }) => id);
+        return toPage(await rows.find('proposals', query), limit, ({ id }) => id);
       }),
     /** The changes that an open proposal would write. */
     getProposed: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
@@ -96,12 +102,12 @@ export function createRecordReads(read: Read) {
 
 /** @throws ColonnadeError bad_request */
 export async function readPage<T extends Table>(
-  rows: Rows,
+  rows: RowStore,
   table: T,
   where: Where,
   { after, limit }: PageRequest,
-): Promise<Page<RowOf[T]>> {
-  checkLimit(limit);
+): Promise<Page<RowByTable[T]>> {
+  checkPageLimit(limit);
   const records = await rows.find(table, { where, after, limit: limit + 1 });
-  return cutPage(records, limit, (row) => keyOf(table, row));
+  return toPage(records, limit, (row) => getRowKey(table, row));
 }

@@ -1,6 +1,6 @@
 // Consistent reads of a scope's history: the pillars that were in it, and their versions without values.
 import type { HistoryStore, ScopePage } from '../port-history.ts';
-import type { Rows } from '../records/rows.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 
 type ScopePageQuery = Parameters<HistoryStore['readScopePage']>[1];
@@ -8,7 +8,7 @@ type ScopePageQuery = Parameters<HistoryStore['readScopePage']>[1];
 const PID_BATCH_SIZE = 500;
 
 export async function readScopePage(
-  rows: Rows,
+  rows: RowStore,
   { incarnation, tick }: Clock,
   pillarenv: string,
   query: ScopePageQuery,
@@ -30,7 +30,7 @@ export async function readScopePage(
 }
 
 async function findPids(
-  rows: Rows,
+  rows: RowStore,
   pillarenv: string,
   { pids: selectedPids, after = '', limit }: ScopePageQuery,
 ) {
@@ -40,13 +40,13 @@ async function findPids(
   return { pids: pids.slice(0, limit), next: pids.length > limit ? pids[limit - 1] : undefined };
 }
 
-export async function listScopePids(rows: Rows, pillarenv: string, since: number): Promise<string[]> {
+export async function listScopePids(rows: RowStore, pillarenv: string, since: number): Promise<string[]> {
   const changed = await findChanges(rows, pillarenv, 'tick', since);
   return [...new Set([...(await rows.findStanding(pillarenv)), ...changed.map(getPid)])].sort();
 }
 
 export async function findScopeChange(
-  rows: Rows,
+  rows: RowStore,
   { incarnation, tick }: Clock,
   pillarenv: string,
   { pids, afterMs }: Parameters<HistoryStore['findScopeChange']>[1],
@@ -59,7 +59,7 @@ export async function findScopeChange(
 }
 
 /** Finds each pillar's first later version in the scope, and its first later move if it was ever there. */
-async function findChanges(rows: Rows, pillarenv: string, field: 'tick' | 'updatedAtMs', above: number) {
+async function findChanges(rows: RowStore, pillarenv: string, field: 'tick' | 'updatedAtMs', above: number) {
   const changes = await rows.findLater([pillarenv], field, above);
   const relocated = await rows.findLater('relocations', field, above);
   while (relocated.length > 0) {

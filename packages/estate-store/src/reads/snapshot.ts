@@ -1,18 +1,18 @@
 import type { EstateQuery, EstateSnapshot } from '../port.ts';
-import type { Rows } from '../records/rows.ts';
+import type { RowStore } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
-import { changedWithoutReading, MAX_CHANGED, type ReadClock } from '../rules/clock.ts';
-import { minionCursor } from '../rules/page.ts';
+import { type ClockState, inferChangesFromClock, MAX_CHANGED_KEYS } from '../rules/clock.ts';
+import { toMinionKey } from '../rules/page.ts';
 
 /** Returns the snapshot if the clock alone answers the query, or undefined if rows must be read. */
-export function snapshotOfClock(clock: ReadClock, query: EstateQuery): EstateSnapshot | undefined {
+export function buildClockOnlySnapshot(clock: ClockState, query: EstateQuery): EstateSnapshot | undefined {
   const { scopes, masters, minions, tasks = [], inventories = [] } = query;
   if (
     query.collections ||
     scopes.length + masters.length + minions.length + tasks.length + inventories.length > 0
   )
     return undefined;
-  const changed = changedWithoutReading(clock, query.since);
+  const changed = inferChangesFromClock(clock, query.since);
   if (changed === undefined) return undefined;
   const { incarnation, tick } = clock;
   const emptyRows = { scopes: new Map(), masters: new Map(), minions: new Map(), tasks: new Map() };
@@ -21,18 +21,18 @@ export function snapshotOfClock(clock: ReadClock, query: EstateQuery): EstateSna
 
 /** Reads one snapshot. The queries run in sequence, because a transaction or session cannot run two at once. */
 export async function readSnapshot(
-  rows: Rows,
-  clock: ReadClock,
+  rows: RowStore,
+  clock: ClockState,
   query: EstateQuery,
 ): Promise<EstateSnapshot> {
   const { incarnation, tick } = clock;
   return {
     clock: { incarnation, tick },
-    changed: await readChanged(rows, clock, query.since),
+    changed: await readChangedKeys(rows, clock, query.since),
     scopes: await rows.readScopes(query.scopes),
     collections: query.collections ? await rows.find('collections') : undefined,
     masters: await rows.getAll('masters', query.masters),
-    minions: await rows.getAll('minions', query.minions.map(minionCursor)),
+    minions: await rows.getAll('minions', query.minions.map(toMinionKey)),
     tasks: await rows.getAll('tasks', query.tasks ?? []),
     ...(query.inventories?.length
       ? { inventories: await rows.getAll('inventories', query.inventories) }
@@ -40,12 +40,12 @@ export async function readSnapshot(
   };
 }
 
-export async function readChanged(
-  rows: Rows,
-  clock: ReadClock,
+export async function readChangedKeys(
+  rows: RowStore,
+  clock: ClockState,
   since: Clock | undefined,
 ): Promise<EstateSnapshot['changed']> {
-  const inferred = changedWithoutReading(clock, since);
+  const inferred = inferChangesFromClock(clock, since);
   if (since === undefined || inferred !== undefined) return inferred ?? 'all';
-  return (await rows.readChanges(since.tick, MAX_CHANGED)) ?? 'all';
+  return (await rows.readChanges(since.tick, MAX_CHANGED_KEYS)) ?? 'all';
 }

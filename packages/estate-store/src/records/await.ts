@@ -1,2 +1,2 @@
 /** SQLite returns results synchronously, and MongoDB asynchronously. */
-export type Await<T> = T | Promise<T>;
+export type Awaitable<T> = T | Promise<T>;

@@ -9,23 +9,23 @@ export type RecordsWithHistory = {
 };
 
 /** A past or current state of a record. */
-export type State<R> = {
+export type RecordState<R> = {
   record: R;
   /** When and by whom this state was ended. Undefined for the current state. */
   end: { tick: number; by: string; atMs: number; isDeleted: boolean } | undefined;
 };
 
 /** Keys contain no control characters, so the newline ensures that one record's prefix never matches another's. */
-export function formerPrefix(table: keyof RecordsWithHistory, key: string): string {
+export function previousStatePrefix(table: keyof RecordsWithHistory, key: string): string {
   return `${table}:${key}\n`;
 }
 
 /** The ID of the note that marks a tick as an apply. */
-export function appliedKey(tick: number): string {
-  return `applied:${tickKey(tick)}`;
+export function toAppliedKey(tick: number): string {
+  return `applied:${toTickKey(tick)}`;
 }
 
 /** Formats a tick as a string that sorts numerically. */
-export function tickKey(tick: number): string {
+export function toTickKey(tick: number): string {
   return String(tick).padStart(16, '0');
 }

@@ -1,5 +1,5 @@
-import type { Await } from './await.ts';
-import type { VersionMark } from './pillars.ts';
+import type { Awaitable } from './await.ts';
+import type { VersionMetadata } from './pillars.ts';
 
 /**
  * The versions in some scopes, or the moves and restores of the whole estate. A version doesn't say which scope its
@@ -7,10 +7,10 @@ import type { VersionMark } from './pillars.ts';
  */
 export type VersionSource = readonly string[] | 'relocations';
 
-export type VersionKey = Pick<VersionMark, 'pid' | 'tick'>;
+export type VersionKey = Pick<VersionMetadata, 'pid' | 'tick'>;
 
 /** A page of versions, newest first and by pid within a tick. Times are epoch milliseconds, and `untilMs` is excluded. */
-export type NewestAsk = {
+export type NewestVersionsQuery = {
   after: VersionKey | undefined;
   limit: number;
   sinceMs?: number | undefined;
@@ -21,15 +21,15 @@ export type NewestAsk = {
 /** Reads of the history that each have an index, so that their cost doesn't depend on older versions. */
 export type HistoryRows = {
   /** With `sinceMs`, this sorts all versions of that period, because a wrong date can put times out of order. */
-  findNewest(source: VersionSource, query: NewestAsk): Await<VersionMark[]>;
+  findNewest(source: VersionSource, query: NewestVersionsQuery): Awaitable<VersionMetadata[]>;
   /** Returns the first version of each pillar after a tick or a time. */
-  findLater(source: VersionSource, field: 'tick' | 'updatedAtMs', above: number): Await<VersionKey[]>;
+  findLater(source: VersionSource, field: 'tick' | 'updatedAtMs', above: number): Awaitable<VersionKey[]>;
   /** Returns the first or last version of each pillar, ignoring those after `upTo`. */
-  findEnds(pids: readonly string[], order: 'first' | 'last', upTo?: number): Await<VersionMark[]>;
+  findEnds(pids: readonly string[], order: 'first' | 'last', upTo?: number): Awaitable<VersionMetadata[]>;
   /** Returns the pid of each deletion, in order. */
-  findDeletions(query: { name: string | undefined; after: string; limit: number }): Await<string[]>;
+  findDeletions(query: { name: string | undefined; after: string; limit: number }): Awaitable<string[]>;
   /** Returns the pillars that are in a scope now. */
-  findStanding(pillarenv: string): Await<string[]>;
+  findStanding(pillarenv: string): Awaitable<string[]>;
   /**
    * Finds the pillars that were ever in a scope, in pid order.
    * @returns the pids, and as `next` the last one if there may be more
@@ -38,9 +38,9 @@ export type HistoryRows = {
     pillarenv: string,
     after: string,
     limit: number,
-  ): Await<{ pids: string[]; next: string | undefined }>;
+  ): Awaitable<{ pids: string[]; next: string | undefined }>;
   /** Returns those of the pillars that were ever in one of the scopes. */
-  keepStood(pids: readonly string[], pillarenvs: readonly string[]): Await<string[]>;
+  keepStood(pids: readonly string[], pillarenvs: readonly string[]): Awaitable<string[]>;
   /** Returns those of the pillars that ever had an outline that a user wrote. */
-  keepOutlined(pids: readonly string[]): Await<string[]>;
+  keepOutlined(pids: readonly string[]): Awaitable<string[]>;
 };

@@ -19,6 +19,6 @@ export type MasterHosts = {
   lockout?: { host: string; cause: LockoutCause; atMs: number } | undefined;
 };
 
-export function readHosts(report: ReportRow | undefined): MasterHosts {
+export function parseMasterHosts(report: ReportRow | undefined): MasterHosts {
   return report?.hosts === undefined ? { hosts: [] } : JSON.parse(report.hosts);
 }

@@ -1,4 +1,4 @@
-import type { CredentialKind, MinionFault, MinionStateName } from '@colonnade/contracts';
+import type { CredentialKind, MinionFailureKind, MinionStateName } from '@colonnade/contracts';
 
 /**
  * The known state of a registered minion's pillar. These rows are evidence rather than part of the estate: writing one
@@ -17,7 +17,7 @@ export type MinionStateRow = {
    * Set while the last request is a failure. `stray` is a single request for a pillarenv that the minion may not use.
    * `failedTick` is the clock when the failure was stored.
    */
-  fault?: MinionFault | 'stray';
+  fault?: MinionFailureKind | 'stray';
   code?: string;
   reason?: string;
   failedAtMs?: number;
@@ -36,7 +36,7 @@ export type MinionStateRow = {
   rejectedGeneration?: string;
   /** When this row was created. Rows from 0.5.0 lack it. */
   knownAtMs?: number;
-  /** JSON that says which hosts of its master have listed its Salt key. See `applyKey`. */
+  /** JSON that says which hosts of its master have listed its Salt key. See `applyKeyReport`. */
   keys?: string;
   goneAtMs?: number;
   rekeyedAtMs?: number;
@@ -73,11 +73,11 @@ export type RefusedMinion = {
   keyHosts?: readonly string[];
 };
 
-export function parseRefused(row: ReportRow | undefined, incarnation: string): RefusedMinion[] {
+export function parseRefusedMinions(row: ReportRow | undefined, incarnation: string): RefusedMinion[] {
   return row?.incarnation === incarnation ? JSON.parse(row.refused ?? '[]') : [];
 }
 
 export const GENERATIONS_KEY = 'generations';
 export const masterReportKey = (master: string): string => `master:${master}`;
-export const refusedKey = (master: string): string => `refused:${master}`;
+export const refusedMinionsKey = (master: string): string => `refused:${master}`;
 export const credentialKey = (id: string): string => `credential:${id}`;

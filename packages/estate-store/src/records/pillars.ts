@@ -2,9 +2,9 @@ import type { TgtType } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 
 /** The location of a pillar, which is unique. */
-export type PillarPlace = { tgtType: TgtType; tgtId: string; pillarenv: string; name: string };
+export type PillarAddress = { tgtType: TgtType; tgtId: string; pillarenv: string; name: string };
 
-export type PillarRecord = PillarPlace & {
+export type PillarRecord = PillarAddress & {
   /** The pillar's stable identity. It is never reused, even if the pillar is deleted and recreated. */
   pid: string;
   /** The plain value, or `{ "$enc": … }` when isSecret. */
@@ -26,7 +26,7 @@ export type VersionOp = 'create' | 'update' | 'delete' | 'move' | 'restore';
 export type PillarVersion = PillarRecord & { op: VersionOp; purged: boolean };
 
 /** A version without its value. */
-export type VersionMark = Pick<
+export type VersionMetadata = Pick<
   PillarVersion,
   'pid' | 'tick' | 'op' | 'purged' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret' | 'updatedAtMs'
 >;

@@ -1,10 +1,10 @@
 import type { Mutation } from '../mutations/mutations.ts';
-import type { Deferred } from '../mutations/pillars.ts';
+import type { DeferredStep } from '../mutations/pillars.ts';
 import { packFields, packText, unpackFields } from './text.ts';
 import type { OutboxDraft } from './traces.ts';
 
 /** A write that was held back before it was stored. */
-export type Proposed = {
+export type ProposedWrite = {
   mutations: readonly Mutation[];
   events: readonly OutboxDraft[];
 };
@@ -16,7 +16,7 @@ export type Proposed = {
  */
 const BARRIER = { kind: 'pillar.delete', pid: 'deferred-steps', expectTick: 1 } as const;
 
-export function deferredOf(mutation: Mutation): Deferred | undefined {
+export function getDeferredStep(mutation: Mutation): DeferredStep | undefined {
   return 'deferred' in mutation ? mutation.deferred : undefined;
 }
 
@@ -24,17 +24,17 @@ export function deferredOf(mutation: Mutation): Deferred | undefined {
  * Serializes a proposed write for storage. Any additional fields must be plain JSON.
  * @throws ColonnadeError `value_invalid`
  */
-export function writeProposed(proposed: Proposed): string {
+export function serializeProposedWrite(proposed: ProposedWrite): string {
   const hasKind = (...kinds: Mutation['kind'][]) =>
     proposed.mutations.some(({ kind }) => kinds.includes(kind));
   const needsBarrier =
-    proposed.mutations.some(deferredOf) ||
+    proposed.mutations.some(getDeferredStep) ||
     (hasKind('repository.applied') && hasKind('pillar.move', 'pillar.restore'));
   const mutations = [...(needsBarrier ? [BARRIER] : []), ...proposed.mutations];
   return JSON.stringify(mapFields({ ...proposed, mutations }, (fields) => packFields(fields, packText)));
 }
 
-export function readProposed<P extends Proposed>(text: string): P {
+export function parseProposedWrite<P extends ProposedWrite>(text: string): P {
   const proposed = mapFields(JSON.parse(text), unpackFields) as P;
   const mutations = proposed.mutations.filter(
     (mutation) => !('pid' in mutation && mutation.pid === BARRIER.pid),
@@ -42,7 +42,7 @@ export function readProposed<P extends Proposed>(text: string): P {
   return { ...proposed, mutations };
 }
 
-function mapFields({ mutations, events, ...rest }: Proposed, map: (fields: object) => object): object {
+function mapFields({ mutations, events, ...rest }: ProposedWrite, map: (fields: object) => object): object {
   return {
     mutations: mutations.map((mutation) => ({
       ...map(mutation),

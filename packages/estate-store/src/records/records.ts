@@ -7,8 +7,8 @@ import type {
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { MinionStateRow, ReportRow } from './minion-states.ts';
-import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
-import type { FormerRow, Lease, NoteRow, OutboxRow, SavedResponse } from './traces.ts';
+import type { PillarRecord, PillarVersion, VersionMetadata } from './pillars.ts';
+import type { Lease, NoteRow, OutboxRow, PreviousStateRow, SavedResponse } from './traces.ts';
 
 /**
  * The single definition of what an estate stores: first the records, then how each field is stored. Columns, documents,
@@ -203,7 +203,7 @@ export type ProposedRow = { id: string; content: string; tick: number };
 
 /** The required shape of one merged pillar, for the minions of `base` or of a collection. */
 export type SchemaRecord = {
-  /** Derived from the collection and the name by `schemaIdOf`. */
+  /** Derived from the collection and the name by `formatSchemaId`. */
   id: string;
   /** Undefined for a schema in `base`. */
   collectionId: string | undefined;
@@ -232,25 +232,25 @@ export type Records = {
   protections: ProtectionRecord;
   proposals: ProposalRecord;
   proposed: ProposedRow;
-  former: FormerRow;
+  former: PreviousStateRow;
   notes: NoteRow;
   minion_states: MinionStateRow;
   reports: ReportRow;
 };
 
 /** Everything that makes up an estate, apart from its clock. */
-export type RowOf = Records & {
+export type RowByTable = Records & {
   pillars: PillarRecord;
   versions: PillarVersion;
   /** A view of the versions without their values. */
-  marks: VersionMark;
+  marks: VersionMetadata;
   outbox: OutboxRow;
   answers: SavedResponse;
   leases: Lease;
   /** A view of the leases that is used for copying. Only the fence is copied, because it must never decrease. */
   fences: Pick<Lease, 'name' | 'fence'>;
 };
-export type Table = keyof RowOf;
+export type Table = keyof RowByTable;
 export type RecordTable = keyof Records;
 
 /**
@@ -259,10 +259,10 @@ export type RecordTable = keyof Records;
  * small number, and `number` may be large. The suffix `?` allows undefined, and `??` omits the field from the record
  * when it is unset.
  */
-export type Kind =
+export type FieldKind =
   | ('text' | 'number' | 'count' | 'flag' | 'time')
   | ('list' | 'plain' | 'minions' | 'json' | 'value');
-type Field = Kind | `${Kind}?` | `${Kind}??`;
+type Field = FieldKind | `${FieldKind}?` | `${FieldKind}??`;
 
 const writeFields = {
   createdBy: 'text',
@@ -435,7 +435,7 @@ const TABLES = {
     purged: 'flag',
   },
   leases: { name: 'text', holder: 'text', fence: 'count', expiresAtMs: 'time' },
-} as const satisfies { readonly [T in Table]: { readonly [F in keyof Required<RowOf[T]>]: Field } };
+} as const satisfies { readonly [T in Table]: { readonly [F in keyof Required<RowByTable[T]>]: Field } };
 
 type Fields = { [T in Table]: { [F in keyof (typeof TABLES)[T]]: (typeof TABLES)[T][F] } };
 type JsonFieldNames<T> = { [F in keyof T]: T[F] extends 'json' ? F : never }[keyof T];
@@ -457,31 +457,31 @@ const KEY_FIELDS: { readonly [T in Table]?: readonly string[] } = {
   leases: ['name'],
   fences: ['name'],
 };
-export const keyFieldsOf = (table: Table): readonly string[] => KEY_FIELDS[table] ?? ['id'];
+export const getKeyFields = (table: Table): readonly string[] => KEY_FIELDS[table] ?? ['id'];
 
 export const RECORD_TABLES = ALL_TABLES.filter((table): table is RecordTable =>
-  keyFieldsOf(table).includes('id'),
+  getKeyFields(table).includes('id'),
 );
 
 /** A field's definition in the form that the adapters use. */
 export type StoredField = {
   name: string;
   column: string;
-  kind: Kind;
+  kind: FieldKind;
   /** How the field appears in a record when nothing is stored. */
   missing: 'never' | 'undefined' | 'left out';
 };
 
-export const FIELDS = ofEach(ALL_TABLES, (table) =>
+export const TABLE_FIELDS = objectFromKeys(ALL_TABLES, (table) =>
   Object.entries(TABLES[table]).map(([name, field]: [string, Field]): StoredField => {
     const missing = field.endsWith('??') ? 'left out' : field.endsWith('?') ? 'undefined' : 'never';
-    return { name, column: snakeCase(name), kind: field.replaceAll('?', '') as Kind, missing };
+    return { name, column: snakeCase(name), kind: field.replaceAll('?', '') as FieldKind, missing };
   }),
 );
 
 /** Returns a row's key as a string: an ID, or `master/id`. */
-export function keyOf(table: Table, row: object): string {
-  return keyFieldsOf(table)
+export function getRowKey(table: Table, row: object): string {
+  return getKeyFields(table)
     .map((name) => (row as Record<string, string>)[name])
     .join('/');
 }
@@ -490,7 +490,7 @@ export function snakeCase(name: string): string {
   return name.replace(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
 }
 
-export function ofEach<K extends string, V>(
+export function objectFromKeys<K extends string, V>(
   keys: readonly K[],
   getValue: (key: K) => V,
 ): { readonly [T in K]: V } {

@@ -1,6 +1,6 @@
 import { ColonnadeError, hasEncMarker } from '@colonnade/contracts/basics';
-import { canonicalText, orderedText, parseValue, type Value, ValueError } from '@colonnade/value';
-import { ALL_TABLES, FIELDS } from './records.ts';
+import { parseValue, stringifyCanonical, stringifyOrdered, type Value, ValueError } from '@colonnade/value';
+import { ALL_TABLES, TABLE_FIELDS } from './records.ts';
 
 /**
  * Serializes a value for storage, preserving key order. Encrypted values use canonical text, because a rewrap must find
@@ -9,7 +9,7 @@ import { ALL_TABLES, FIELDS } from './records.ts';
  */
 export function packText(value: Value): string {
   try {
-    return hasEncMarker(value) ? canonicalText(value) : orderedText(value);
+    return hasEncMarker(value) ? stringifyCanonical(value) : stringifyOrdered(value);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     throw new ColonnadeError('value_invalid', `the value cannot be stored: ${error.message}`, {
@@ -19,12 +19,14 @@ export function packText(value: Value): string {
 }
 
 /** Uses generous limits, so that a value that was valid when written can always be read. */
-export function readText(text: string): Value {
+export function unpackText(text: string): Value {
   return parseValue(text, { maxDepth: 512 });
 }
 
 const JSON_FIELDS: ReadonlySet<string> = new Set(
-  ALL_TABLES.flatMap((table) => FIELDS[table].filter(({ kind }) => kind === 'json').map(({ name }) => name)),
+  ALL_TABLES.flatMap((table) =>
+    TABLE_FIELDS[table].filter(({ kind }) => kind === 'json').map(({ name }) => name),
+  ),
 );
 
 /** Converts the fields to stored form. Pillar values use the adapter's format, and all other values become text. */
@@ -41,6 +43,6 @@ export function packFields(fields: object, packValue: (value: Value) => unknown)
 export function unpackFields(packed: object): Record<string, unknown> {
   const fields: Record<string, unknown> = { ...packed };
   for (const [name, text] of Object.entries(packed))
-    if (name === 'value' || JSON_FIELDS.has(name)) fields[name] = readText(text);
+    if (name === 'value' || JSON_FIELDS.has(name)) fields[name] = unpackText(text);
   return fields;
 }

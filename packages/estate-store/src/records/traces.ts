@@ -26,7 +26,7 @@ export type OutboxRow = OutboxDraft & {
   timeMs: number;
 };
 
-export type AnswerDraft = {
+export type SavedResponseDraft = {
   /** The principal, route and idempotency key, already joined by the caller. */
   scope: string;
   /** HMAC of the request body. */
@@ -37,13 +37,13 @@ export type AnswerDraft = {
 };
 
 /** A response saved for replaying to a repeated request. */
-export type SavedResponse = AnswerDraft & { tick: number };
+export type SavedResponse = SavedResponseDraft & { tick: number };
 
 export type Lease = { name: string; holder: string; fence: number; expiresAtMs: number };
 
 /** The previous state of a record that was changed or deleted. */
-export type FormerRow = {
-  /** `formerPrefix` followed by `tickKey`, so that a record's rows sort together, oldest first. */
+export type PreviousStateRow = {
+  /** `previousStatePrefix` followed by `toTickKey`, so that a record's rows sort together, oldest first. */
   id: string;
   /** The previous record as JSON. Its own tick says when it took effect. */
   was: string;
@@ -55,5 +55,5 @@ export type FormerRow = {
   tick: number;
 };
 
-/** The reason given for a tick, under its `tickKey`, or the commit that it applied, under its `appliedKey`. */
+/** The reason given for a tick, under its `toTickKey`, or the commit that it applied, under its `toAppliedKey`. */
 export type NoteRow = { id: string; reason: string; tick: number };

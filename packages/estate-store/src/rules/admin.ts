@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 
 /** @throws ColonnadeError conflict if the token is deleted, expired or not an admin token */
-export function checkAdmin(
+export function checkAdminToken(
   token: { roles: readonly string[]; expiresAtMs: number | undefined } | undefined,
   atMs: number,
 ): void {

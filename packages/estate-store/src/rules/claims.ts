@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import type { Await } from '../records/await.ts';
+import type { Awaitable } from '../records/await.ts';
 import type { Clock } from '../records/traces.ts';
-import type { ReadClock } from './clock.ts';
+import type { ClockState } from './clock.ts';
 
 // A change is validated before its transaction starts, so two changes could each pass validation and together break a
 // reference or a schema. To prevent this, each commit stores claims that describe what it did. Commits are serialized,
@@ -14,11 +14,11 @@ export const CLAIM_ALL = '*';
  * The prefix of a claim that adds a reference or a schema. Such claims are rare, and they are the only ones that a
  * plain write depends on.
  */
-export const LINK = 'link:';
+export const LINK_CLAIM_PREFIX = 'link:';
 
 const MAX_CLAIMS = 1000;
 
-export type Basis = {
+export type WriteBasis = {
   /** The clock at or before the first read that was made to validate the change. */
   clock: Clock;
   /** Claims that would invalidate the check. */
@@ -28,7 +28,7 @@ export type Basis = {
 };
 
 /**
- * The tick of the last commit that had any claim, and of the last that had a `LINK` claim, or 0 if there was none. Both
+ * The tick of the last commit that had any claim, and of the last that had a `LINK_CLAIM_PREFIX` claim, or 0 if there was none. Both
  * are stored in the clock's row.
  */
 export type ClaimMarks = { claimedTick: number; linkedTick: number };
@@ -38,9 +38,9 @@ export type ClaimMarks = { claimedTick: number; linkedTick: number };
  * @throws ColonnadeError `conflict` with the reason `raced`
  */
 export async function checkBasis(
-  { clock, dependsOn }: Basis,
-  current: ReadClock & ClaimMarks,
-  readClaims: (since: number) => Await<readonly string[]>,
+  { clock, dependsOn }: WriteBasis,
+  current: ClockState & ClaimMarks,
+  readClaims: (since: number) => Awaitable<readonly string[]>,
 ): Promise<void> {
   if (dependsOn.length === 0) return;
   if (clock.incarnation === current.incarnation) {
@@ -56,16 +56,20 @@ export async function checkBasis(
 }
 
 /** Returns the claims to store. A change that has too many is stored as claiming everything. */
-export function claimsOf(basis: Pick<Basis, 'claims'> | undefined): readonly string[] {
+export function getClaimsToStore(basis: Pick<WriteBasis, 'claims'> | undefined): readonly string[] {
   const claims = new Set(basis?.claims);
   return claims.size > MAX_CLAIMS ? [CLAIM_ALL] : [...claims];
 }
 
 /** Returns the updated marks for a commit that has at least one claim. */
-export function markClaims({ linkedTick }: ClaimMarks, claims: readonly string[], tick: number): ClaimMarks {
+export function updateClaimMarks(
+  { linkedTick }: ClaimMarks,
+  claims: readonly string[],
+  tick: number,
+): ClaimMarks {
   return { claimedTick: tick, linkedTick: claims.some(isLink) ? tick : linkedTick };
 }
 
 function isLink(claim: string): boolean {
-  return claim === CLAIM_ALL || claim.startsWith(LINK);
+  return claim === CLAIM_ALL || claim.startsWith(LINK_CLAIM_PREFIX);
 }

@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Clock } from '../records/traces.ts';
 
 /** The clock as a transaction sees it. Changes at or before `changesFloor` are no longer stored. */
-export type ReadClock = Clock & { changesFloor: number };
+export type ClockState = Clock & { changesFloor: number };
 
 /**
  * How far the clock jumps for a new incarnation. A backup is behind the estate that it was taken from, so without the
@@ -14,14 +14,14 @@ export const INCARNATION_JUMP = 2 ** 32;
 export const CHANGE_TICKS_KEPT = 10_000;
 
 /** More changed keys than this are reported as `all`. */
-export const MAX_CHANGED = 10_000;
+export const MAX_CHANGED_KEYS = 10_000;
 
 /**
  * A clock that went backward means that a backup was restored without a new incarnation. Its ticks would be reused for
  * different contents, and readers could not tell the difference.
  * @throws ColonnadeError unavailable
  */
-export function checkForward(previous: Clock | undefined, current: Clock): void {
+export function assertClockNotRewound(previous: Clock | undefined, current: Clock): void {
   if (previous === undefined || previous.incarnation !== current.incarnation || previous.tick <= current.tick)
     return;
   throw new ColonnadeError('unavailable', "the estate's clock went back: a restore needs a new incarnation");
@@ -30,7 +30,7 @@ export function checkForward(previous: Clock | undefined, current: Clock): void 
 /**
  * Returns what changed after `since` if the clocks alone determine that, or undefined if the change list must be read.
  */
-export function changedWithoutReading(clock: ReadClock, since: Clock | undefined): 'all' | [] | undefined {
+export function inferChangesFromClock(clock: ClockState, since: Clock | undefined): 'all' | [] | undefined {
   if (since === undefined || since.incarnation !== clock.incarnation) return 'all';
   if (since.tick < clock.changesFloor || since.tick > clock.tick) return 'all';
   return since.tick === clock.tick ? [] : undefined;

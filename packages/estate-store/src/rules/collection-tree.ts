@@ -1,8 +1,8 @@
-import { ColonnadeError, LIMITS, missing } from '@colonnade/contracts/basics';
+import { ColonnadeError, LIMITS, missingRecordOptions } from '@colonnade/contracts/basics';
 import type { CollectionRecord } from '../records/records.ts';
 
 /** Facts about a collection's new position in the tree. Only needed when it has a parent. */
-export type TreePlace = {
+export type TreePosition = {
   parent: { owner: string } | undefined;
   /** Whether the parent is the collection itself or one of its descendants. */
   isBelowItself: boolean;
@@ -13,12 +13,16 @@ export type TreePlace = {
 };
 
 /** @throws ColonnadeError not_found (parent) | conflict (cycle, owner, depth) */
-export function checkTreePlace(
+export function checkTreePosition(
   record: Pick<CollectionRecord, 'id' | 'parentId' | 'owner'>,
-  position: TreePlace,
+  position: TreePosition,
 ): void {
   if (position.parent === undefined && record.parentId !== record.id) {
-    throw new ColonnadeError('not_found', 'no such parent collection', missing('collection', 'parentId'));
+    throw new ColonnadeError(
+      'not_found',
+      'no such parent collection',
+      missingRecordOptions('collection', 'parentId'),
+    );
   }
   if (position.isBelowItself) {
     throw new ColonnadeError('conflict', 'a collection cannot be moved below itself', { field: 'parentId' });
@@ -39,7 +43,7 @@ export function checkTreePlace(
  * pillars.
  * @throws ColonnadeError conflict
  */
-export function checkOwnerMayChange(treeHasPillars: boolean): void {
+export function checkOwnerCanChange(treeHasPillars: boolean): void {
   if (!treeHasPillars) return;
   throw new ColonnadeError('conflict', 'the owner cannot change while the tree has pillars', {
     field: 'owner',

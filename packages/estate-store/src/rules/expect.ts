@@ -1,10 +1,10 @@
-import { ColonnadeError, missing } from '@colonnade/contracts/basics';
+import { ColonnadeError, missingRecordOptions } from '@colonnade/contracts/basics';
 
 /**
  * Checks that a record has the expected tick.
  * @throws ColonnadeError already_exists | not_found | precondition_failed
  */
-export function checkExpect(
+export function checkExpectedTick(
   kind: string,
   record: { tick: number } | undefined,
   expect: number | 'absent' | undefined,
@@ -13,7 +13,8 @@ export function checkExpect(
     if (record !== undefined) throw new ColonnadeError('already_exists', `the ${kind} already exists`);
     return;
   }
-  if (record === undefined) throw new ColonnadeError('not_found', `no such ${kind}`, missing(kind));
+  if (record === undefined)
+    throw new ColonnadeError('not_found', `no such ${kind}`, missingRecordOptions(kind));
   if (expect !== undefined && expect !== record.tick) {
     throw new ColonnadeError('precondition_failed', `the ${kind} has changed since it was read`);
   }

@@ -1,11 +1,11 @@
-import { quantity } from '@colonnade/contracts';
-import { ColonnadeError, LIMITS, missing } from '@colonnade/contracts/basics';
+import { formatQuantity } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, missingRecordOptions } from '@colonnade/contracts/basics';
 import type { MinionRecord } from '../records/records.ts';
 
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
 
 /** Returns the explicit memberships in order, without the rule-based ones. */
-export function namedCollections({ collections, byRule = [] }: Memberships): readonly string[] {
+export function getExplicitCollections({ collections, byRule = [] }: Memberships): readonly string[] {
   return byRule.length === 0 ? collections : collections.filter((id) => !byRule.includes(id));
 }
 
@@ -27,11 +27,11 @@ export function checkMasterKnown(exists: boolean): void {
 }
 
 /** @throws ColonnadeError forbidden */
-export function checkRoomForMinion(count: number, max: number): void {
+export function checkMinionQuota(count: number, max: number): void {
   if (count < max) return;
   throw new ColonnadeError(
     'forbidden',
-    `the master has ${quantity(max, 'minion')}, and cannot register more automatically`,
+    `the master has ${formatQuantity(max, 'minion')}, and cannot register more automatically`,
   );
 }
 
@@ -53,6 +53,6 @@ export function checkMembershipsKnown(collections: readonly string[], exists: (i
   throw new ColonnadeError(
     'not_found',
     'no such collection',
-    missing('collection', `collections.${missingIndex}`),
+    missingRecordOptions('collection', `collections.${missingIndex}`),
   );
 }

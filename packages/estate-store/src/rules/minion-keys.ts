@@ -8,7 +8,7 @@ type Listing = { host: string; fingerprint?: string | undefined; isAbsent?: true
  * @param key undefined if the host doesn't have it
  * @param hosts the hosts of the master that have not been forgotten
  */
-export function applyKey(
+export function applyKeyReport(
   row: MinionStateRow,
   key: { fingerprint?: string | undefined } | undefined,
   { host, hosts, nowMs }: { host: string; hosts: readonly string[]; nowMs: number },

@@ -2,7 +2,7 @@ import type { MinionOutcome, MinionStateName, MinionVerdict } from '@colonnade/c
 import { isFromFuture } from '@colonnade/contracts/basics';
 import type { MinionStateRow } from '../records/minion-states.ts';
 
-export function blankState(
+export function buildInitialMinionState(
   { master, id }: { master: string; id: string },
   incarnation: string,
   knownAtMs: number,
@@ -68,7 +68,7 @@ export function applyVerdict(
 }
 
 /** Returns the generation that a minion needs in order to be current, if it lacks one. */
-export function findLacking(row: MinionStateRow): string | undefined {
+export function findMissingGeneration(row: MinionStateRow): string | undefined {
   const { servedTick, servedGeneration, acceptedGeneration, changedTick = 0 } = row;
   if (servedTick === undefined) return undefined;
   if (servedGeneration !== undefined && acceptedGeneration !== undefined)
@@ -89,5 +89,5 @@ function computeState(row: MinionStateRow): MinionStateName {
   if (row.fault !== undefined) return 'failed';
   if (row.isRejected) return 'rejected';
   if (row.servedTick === undefined) return 'unknown';
-  return findLacking(row) === undefined ? 'current' : 'behind';
+  return findMissingGeneration(row) === undefined ? 'current' : 'behind';
 }

@@ -7,7 +7,7 @@ export type PageRequest = { after: string | undefined; limit: number };
 export type Page<T> = { rows: readonly T[]; next: string | undefined };
 
 /** @throws ColonnadeError bad_request */
-export function checkLimit(limit: number): void {
+export function checkPageLimit(limit: number): void {
   if (Number.isInteger(limit) && limit >= 1 && limit <= LIMITS.pageRows) return;
   throw new ColonnadeError('bad_request', `a page must have 1 to ${LIMITS.pageRows} rows`, {
     field: 'limit',
@@ -15,19 +15,19 @@ export function checkLimit(limit: number): void {
 }
 
 /** `rows` should be read with one row more than `limit`. The extra row only shows that there is a next page. */
-export function cutPage<T>(rows: readonly T[], limit: number, getCursor: (row: T) => string): Page<T> {
+export function toPage<T>(rows: readonly T[], limit: number, getCursor: (row: T) => string): Page<T> {
   const page = rows.slice(0, limit);
   const last = page.at(-1);
   return { rows: page, next: rows.length > limit && last !== undefined ? getCursor(last) : undefined };
 }
 
 /** Minions are ordered by master and ID. The cursor is `master/id`, and neither part contains a slash. */
-export function minionCursor({ master, id }: { master: string; id: string }): string {
+export function toMinionKey({ master, id }: { master: string; id: string }): string {
   return `${master}/${id}`;
 }
 
 /** @throws ColonnadeError bad_request */
-export function readMinionCursor(after: string | undefined): { master: string; id: string } {
+export function parseMinionCursor(after: string | undefined): { master: string; id: string } {
   const text = after ?? '/';
   if (!text.includes('/'))
     throw new ColonnadeError('bad_request', 'not a valid cursor for this list', { field: 'after' });

@@ -2,13 +2,13 @@ import {
   ColonnadeError,
   collectionEnv,
   minionEnv,
-  missing,
+  missingRecordOptions,
   parseEnv,
   type ResolvedTarget,
 } from '@colonnade/contracts/basics';
 
 /** The record that a pillar belongs to, which must exist. A root pillar has none. */
-export type NeededTarget =
+export type RequiredTarget =
   | { kind: 'collection'; id: string }
   | { kind: 'minion'; master: string; id: string }
   | { kind: 'task' | 'task_tpl'; id: string };
@@ -18,7 +18,7 @@ export type NeededTarget =
  * it may have been deleted or given to another owner since the caller resolved it.
  * @throws ColonnadeError bad_request if the pillarenv does not match the minion
  */
-export function neededTarget({ tgtType, tgtId, pillarenv }: ResolvedTarget): NeededTarget | undefined {
+export function getRequiredTarget({ tgtType, tgtId, pillarenv }: ResolvedTarget): RequiredTarget | undefined {
   if (tgtType === 'root') return undefined;
   if (tgtType !== 'minion') return { kind: tgtType, id: tgtId };
   const env = parseEnv(pillarenv);
@@ -31,7 +31,7 @@ export function neededTarget({ tgtType, tgtId, pillarenv }: ResolvedTarget): Nee
 }
 
 /** Returns the master of a minion's pillar, or undefined for any other pillar. */
-export function masterOf(tgtType: string, tgtId: string, pillarenv: string): string | undefined {
+export function getPillarMaster(tgtType: string, tgtId: string, pillarenv: string): string | undefined {
   const prefix = minionEnv(tgtId, '');
   return tgtType === 'minion' && pillarenv.startsWith(prefix) ? pillarenv.slice(prefix.length) : undefined;
 }
@@ -42,7 +42,7 @@ export function checkCollectionTarget(
   collection: { owner: string } | undefined,
 ): void {
   if (collection === undefined)
-    throw new ColonnadeError('not_found', 'no such collection', missing('collection', 'tgtId'));
+    throw new ColonnadeError('not_found', 'no such collection', missingRecordOptions('collection', 'tgtId'));
   if (pillarenv === collectionEnv(tgtId, collection.owner)) return;
   throw new ColonnadeError(
     'conflict',
@@ -65,6 +65,6 @@ export function checkPidUnused(isUsed: boolean): void {
 }
 
 /** The error for a pillar that has the same target, name and pillarenv as an existing one. */
-export function duplicatePillar(): ColonnadeError {
+export function duplicatePillarError(): ColonnadeError {
   return new ColonnadeError('already_exists', 'the target already has a pillar with this name');
 }

@@ -1,5 +1,10 @@
-import { ColonnadeError, parseEnv, ROUTINES, type Routine } from '@colonnade/contracts/basics';
-import type { Await } from '../records/await.ts';
+import {
+  ColonnadeError,
+  parseEnv,
+  ROUTINE_WRITE_KINDS,
+  type RoutineWriteKind,
+} from '@colonnade/contracts/basics';
+import type { Awaitable } from '../records/await.ts';
 import type {
   CollectionRecord,
   MasterRecord,
@@ -7,10 +12,10 @@ import type {
   ProtectionRecord,
   TaskTargets,
 } from '../records/records.ts';
-import type { MinionAsk } from '../records/rows.ts';
-import { namedCollections } from './memberships.ts';
-import { minionCursor } from './page.ts';
-import { trustedNames } from './trust.ts';
+import type { MembershipQuery } from '../records/rows.ts';
+import { getExplicitCollections } from './memberships.ts';
+import { toMinionKey } from './page.ts';
+import { listTrustedUsers } from './trust.ts';
 
 // Determines which protections a change affects. The store's guard and the file planner share this rule.
 
@@ -18,11 +23,11 @@ import { trustedNames } from './trust.ts';
  * Permission for a write to get past a protection. It is valid only while the protection's record still has this tick.
  * With `only`, it covers nothing but these kinds of routine writes.
  */
-export type Pass = { id: string; tick: number; only?: readonly Routine[] };
+export type ProtectionPass = { id: string; tick: number; only?: readonly RoutineWriteKind[] };
 
 /** How a write gets past protections. */
-export type Clearance = {
-  passes?: readonly Pass[];
+export type ProtectionClearance = {
+  passes?: readonly ProtectionPass[];
   /**
    * Set if no user decided on the change: a minion's first registration, a rule-based membership, retention, or
    * generating a value that is missing or due for rotation.
@@ -52,10 +57,10 @@ type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
 type Collection = Pick<CollectionRecord, 'id' | 'parentId' | 'rule'>;
 
 /** The parts of the estate that a change touches. Minions are identified as `master/id`. */
-export type Touched = {
+export type ChangeFootprint = {
   /** The pillarenvs whose pillars or schemas change. Task scopes are covered by `tasks` instead. */
   scopes: Iterable<string>;
-  /** All collections. If none of them changes, `Fleet.listChildren` can provide the few that matter instead. */
+  /** All collections. If none of them changes, `FleetLookup.listChildren` can provide the few that matter instead. */
   collections: BeforeAndAfter<readonly Collection[]> | undefined;
   /** The changed minions. `before` or `after` is undefined if the minion does not exist at that point. */
   minions: ReadonlyMap<string, BeforeAndAfter<Memberships | undefined>>;
@@ -68,15 +73,15 @@ export type Touched = {
 };
 
 /** Lookups for the parts of the estate that the change does not touch. */
-export type Fleet = {
-  listMasters(): Await<readonly MasterRecord[]>;
-  pickMinions(keys: readonly string[]): Await<ReadonlyMap<string, Memberships | undefined>>;
-  hasMinion(query: MinionAsk): Await<boolean>;
-  listChildren(parents: readonly string[]): Await<readonly Collection[]>;
+export type FleetLookup = {
+  listMasters(): Awaitable<readonly MasterRecord[]>;
+  pickMinions(keys: readonly string[]): Awaitable<ReadonlyMap<string, Memberships | undefined>>;
+  hasMinion(query: MembershipQuery): Awaitable<boolean>;
+  listChildren(parents: readonly string[]): Awaitable<readonly Collection[]>;
 };
 
 /** `routines` is set if the change reaches the protected minions only through these kinds of routine writes. */
-export type Hit = { protection: ProtectionRecord; routines?: readonly Routine[] };
+export type ProtectionHit = { protection: ProtectionRecord; routines?: readonly RoutineWriteKind[] };
 
 /** The minions that one part of a change affects. */
 type Reach = {
@@ -91,29 +96,29 @@ type Reach = {
   defaultsOf: Set<string>;
 };
 
-export const KEYS_AT_ONCE = 500;
+export const KEY_BATCH_SIZE = 500;
 
-export async function findHits(
+export async function findProtectionHits(
   protections: readonly ProtectionRecord[],
-  footprint: Touched,
-  fleet: Fleet,
-): Promise<Hit[]> {
+  footprint: ChangeFootprint,
+  fleet: FleetLookup,
+): Promise<ProtectionHit[]> {
   const reaches = await findReaches(footprint, fleet);
   const rootIds = [
     ...protections.flatMap(({ collection }) => collection ?? []),
     ...Object.values(reaches).flatMap(({ collections }) => [...collections]),
   ];
-  const expandSubtrees = createSubtrees(
+  const expandSubtrees = createSubtreeExpander(
     footprint.collections?.flat() ?? (await readDescendants(fleet, rootIds)),
   );
-  const hits: Hit[] = [];
+  const hits: ProtectionHit[] = [];
   for (const protection of protections) {
     if (await isProtectionReached(protection, reaches.reviewed, expandSubtrees, fleet)) {
       hits.push({ protection });
       continue;
     }
-    const routines: Routine[] = [];
-    for (const routine of ROUTINES)
+    const routines: RoutineWriteKind[] = [];
+    for (const routine of ROUTINE_WRITE_KINDS)
       if (await isProtectionReached(protection, reaches[routine], expandSubtrees, fleet))
         routines.push(routine);
     if (routines.length > 0) hits.push({ protection, routines });
@@ -121,7 +126,7 @@ export async function findHits(
   return hits;
 }
 
-async function readDescendants(fleet: Fleet, rootIds: readonly string[]): Promise<Collection[]> {
+async function readDescendants(fleet: FleetLookup, rootIds: readonly string[]): Promise<Collection[]> {
   const descendants = new Map<string, Collection>();
   for (let parents = rootIds; parents.length > 0; ) {
     const children = (await fleet.listChildren(parents)).filter(({ id }) => !descendants.has(id));
@@ -134,14 +139,14 @@ async function readDescendants(fleet: Fleet, rootIds: readonly string[]): Promis
 async function isProtectionReached(
   protection: ProtectionRecord,
   reach: Reach,
-  expandSubtrees: ReturnType<typeof createSubtrees>,
-  fleet: Fleet,
+  expandSubtrees: ReturnType<typeof createSubtreeExpander>,
+  fleet: FleetLookup,
 ): Promise<boolean> {
   const { collection: rootId } = protection;
   const masters = [...reach.masters];
   if (reach.isEverybody) return true;
   // A trusted user's defaults end up in tasks that nobody reviews.
-  if (trustedNames(protection, 'tasks').some((name) => reach.defaultsOf.has(name))) return true;
+  if (listTrustedUsers(protection, 'tasks').some((name) => reach.defaultsOf.has(name))) return true;
   if (rootId === undefined) {
     if (reach.hasMinion || reach.collections.size > 0) return true;
     return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [] }));
@@ -152,13 +157,17 @@ async function isProtectionReached(
   return masters.length > 0 && (await fleet.hasMinion({ masters, inEach: [[...covered]] }));
 }
 
-async function findReaches(footprint: Touched, fleet: Fleet): Promise<Record<'reviewed' | Routine, Reach>> {
+async function findReaches(
+  footprint: ChangeFootprint,
+  fleet: FleetLookup,
+): Promise<Record<'reviewed' | RoutineWriteKind, Reach>> {
   const reviewed = createReach(footprint.masters);
   const [tasks, inventories, deletions] = [createReach(), createReach(), createReach()];
   if (footprint.collections !== undefined) addCollections(reviewed, footprint.collections);
   for (const [before, after] of footprint.minions.values()) {
     if (before !== undefined && before.collections.join() === after?.collections.join()) continue;
-    const isRuleBased = before && after && namedCollections(before).join() === namedCollections(after).join();
+    const isRuleBased =
+      before && after && getExplicitCollections(before).join() === getExplicitCollections(after).join();
     addMinions(after === undefined ? deletions : isRuleBased ? inventories : reviewed, [before, after]);
   }
   const scopes = [...footprint.scopes];
@@ -174,7 +183,7 @@ async function findReaches(footprint: Touched, fleet: Fleet): Promise<Record<'re
   addMinions(inventories, await readMinions(fleet, footprint.inventories ?? []));
   for (const { minions, collections } of footprint.tasks ?? []) {
     for (const id of collections) tasks.collections.add(id);
-    const taskMinions = await readMinions(fleet, minions.map(minionCursor));
+    const taskMinions = await readMinions(fleet, minions.map(toMinionKey));
     addMinions(tasks, taskMinions);
     // A minion that registers later may be a protected one.
     tasks.isEverybody ||= taskMinions.includes(undefined);
@@ -207,12 +216,12 @@ function addMinions(reach: Reach, minions: readonly (Memberships | undefined)[])
 }
 
 /** @returns the minions whose own scopes are in `scopes` */
-async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: Fleet): Promise<string[]> {
+async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: FleetLookup): Promise<string[]> {
   const owners: string[] = [];
   const envs = new Set<string>();
   for (const scope of scopes) {
     const env = parseEnv(scope);
-    if (env.kind === 'minion') owners.push(minionCursor({ master: env.master, id: env.minionId }));
+    if (env.kind === 'minion') owners.push(toMinionKey({ master: env.master, id: env.minionId }));
     else if (env.kind === 'collection') reach.collections.add(env.collectionId);
     else if (env.kind === 'plain' && scope !== 'base') envs.add(scope);
     // A template's defaults reach minions only through tasks.
@@ -223,15 +232,18 @@ async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: Fleet): 
   return owners;
 }
 
-async function readMinions(fleet: Fleet, keys: readonly string[]): Promise<(Memberships | undefined)[]> {
+async function readMinions(
+  fleet: FleetLookup,
+  keys: readonly string[],
+): Promise<(Memberships | undefined)[]> {
   const minions: (Memberships | undefined)[] = [];
-  for (let offset = 0; offset < keys.length; offset += KEYS_AT_ONCE)
-    minions.push(...(await fleet.pickMinions(keys.slice(offset, offset + KEYS_AT_ONCE))).values());
+  for (let offset = 0; offset < keys.length; offset += KEY_BATCH_SIZE)
+    minions.push(...(await fleet.pickMinions(keys.slice(offset, offset + KEY_BATCH_SIZE))).values());
   return minions;
 }
 
 /** Returns a function that expands a set of collections to include their descendants. */
-export function createSubtrees(
+export function createSubtreeExpander(
   collections: readonly Collection[],
 ): (rootIds: Iterable<string>) => Set<string> {
   const children = Map.groupBy(collections, ({ parentId }) => parentId);
@@ -252,7 +264,7 @@ export function checkProtectedRules(
 ): void {
   const listFields = ({ field, all = [], any = [], not }: Rule): string[] =>
     field === undefined ? [...all, ...any, ...(not ? [not] : [])].flatMap(listFields) : [field];
-  const expandSubtrees = createSubtrees(collections);
+  const expandSubtrees = createSubtreeExpander(collections);
   for (const protection of protections) {
     const covered = expandSubtrees(protection.collection === undefined ? [] : [protection.collection]);
     for (const { id, rule } of collections) {

@@ -5,11 +5,11 @@ import type { VersionOp } from '../records/pillars.ts';
 /**
  * The maximum number of pillars scanned and versions removed in one trim batch. Both limits keep transactions short.
  */
-export const TRIM_PILLARS = 100;
-export const TRIM_VERSIONS = 200;
+export const MAX_TRIM_PILLARS = 100;
+export const MAX_TRIM_VERSIONS = 200;
 
 /** The versions of one pillar that determine where its history is cut. */
-export type FoundVersions = {
+export type RetentionBounds = {
   newest: { tick: number; op: VersionOp };
   /** The tick of the newest version that falls outside the `keep` limit. */
   beyondKeep: number | undefined;
@@ -23,7 +23,10 @@ export type FoundVersions = {
  * Returns the tick up to which versions are removed. The newest version is kept unless it is a deletion that is old
  * enough. In that case `whole` is true, and the pillar's entire history is removed.
  */
-export function cutOf({ newest, beyondKeep, beforeTime }: FoundVersions): { upTo: number; whole: boolean } {
+export function computeTrimCutoff({ newest, beyondKeep, beforeTime }: RetentionBounds): {
+  upTo: number;
+  whole: boolean;
+} {
   if (newest.op === 'delete' && beforeTime === newest.tick) return { upTo: newest.tick, whole: true };
   const upTo = Math.max(beyondKeep ?? 0, beforeTime === undefined ? 0 : beforeTime - 1);
   return { upTo: Math.min(upTo, newest.tick - 1), whole: false };

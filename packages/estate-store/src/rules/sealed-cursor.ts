@@ -7,7 +7,7 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 export type SealedCursor = { table: 'pillars' | 'versions'; pid: string; tick: number };
 
 /** @throws ColonnadeError `bad_request` */
-export function openSealedCursor(after: string | undefined): SealedCursor {
+export function parseSealedCursor(after: string | undefined): SealedCursor {
   if (after === undefined) return { table: 'pillars', pid: '', tick: -1 };
   const [table, tick, ...pid] = after.split(' ');
   if ((table !== 'pillars' && table !== 'versions') || !/^-?\d+$/u.test(tick ?? ''))
@@ -16,7 +16,7 @@ export function openSealedCursor(after: string | undefined): SealedCursor {
 }
 
 /** @param last undefined at the end of a table, which moves the cursor to the next table or ends the list */
-export function writeSealedCursor(
+export function formatSealedCursor(
   table: SealedCursor['table'],
   last: { pid: string; tick: number } | undefined,
 ): string | undefined {

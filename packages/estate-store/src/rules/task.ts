@@ -1,7 +1,7 @@
 import {
   ColonnadeError,
   LIMITS,
-  missing,
+  missingRecordOptions,
   taskEnv,
   taskTemplateEnv,
   zUserSub,
@@ -29,7 +29,7 @@ export function isLiveTask(
 }
 
 /** @throws ColonnadeError conflict */
-export function checkNextState(from: TaskState, to: TaskState): void {
+export function checkTaskTransition(from: TaskState, to: TaskState): void {
   if (NEXT_STATES[from].includes(to)) return;
   throw new ColonnadeError('conflict', `a task that is ${from} cannot become ${to}`);
 }
@@ -52,12 +52,12 @@ function checkList(field: string, keys: readonly string[], max: number): void {
 }
 
 /** @throws ColonnadeError not_found, with the field of the missing template or of the first missing collection */
-export function checkTaskFor(
+export function checkTaskReferences(
   draft: TaskTargets,
   exists: { template: boolean; minion: (index: number) => boolean; collection: (index: number) => boolean },
 ): void {
   if (!exists.template)
-    throw new ColonnadeError('not_found', 'no such template', missing('template', 'templateId'));
+    throw new ColonnadeError('not_found', 'no such template', missingRecordOptions('template', 'templateId'));
   const minionIndex = draft.minions.findIndex((_, index) => !exists.minion(index));
   if (minionIndex >= 0) {
     throw new ColonnadeError('unknown_minion', 'the master has no such minion', {
@@ -69,7 +69,7 @@ export function checkTaskFor(
   throw new ColonnadeError(
     'not_found',
     'no such collection',
-    missing('collection', `collections.${collectionIndex}`),
+    missingRecordOptions('collection', `collections.${collectionIndex}`),
   );
 }
 
@@ -93,7 +93,7 @@ export function checkTaskCopy(
     );
   }
   if (!hasEnded && !hasTemplate) {
-    throw new ColonnadeError('not_found', 'no such template', missing('template', 'templateId'));
+    throw new ColonnadeError('not_found', 'no such template', missingRecordOptions('template', 'templateId'));
   }
 }
 
@@ -102,7 +102,8 @@ export function checkTaskTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   task: { state: TaskState; isNew?: boolean } | undefined,
 ): void {
-  if (task === undefined) throw new ColonnadeError('not_found', 'no such task', missing('task', 'tgtId'));
+  if (task === undefined)
+    throw new ColonnadeError('not_found', 'no such task', missingRecordOptions('task', 'tgtId'));
   if (isEndState(task.state) && task.isNew !== true)
     throw new ColonnadeError('conflict', 'the task has ended');
   if (pillarenv !== taskEnv(tgtId)) throw wrongEnvError('task');
@@ -113,7 +114,8 @@ export function checkTemplateTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   exists: boolean,
 ): void {
-  if (!exists) throw new ColonnadeError('not_found', 'no such template', missing('template', 'tgtId'));
+  if (!exists)
+    throw new ColonnadeError('not_found', 'no such template', missingRecordOptions('template', 'tgtId'));
   const prefix = taskTemplateEnv(tgtId, '');
   if (!pillarenv.startsWith(prefix) || !zUserSub.safeParse(pillarenv.slice(prefix.length)).success) {
     throw wrongEnvError('template');

@@ -1,18 +1,19 @@
 import type { SQLInputValue } from 'node:sqlite';
-import { canonicalText, fromPlain } from '@colonnade/value';
-import type { Kind } from '../records/records.ts';
-import { minionCursor } from '../rules/page.ts';
+import { fromPlain, stringifyCanonical } from '@colonnade/value';
+import type { FieldKind } from '../records/records.ts';
+import { toMinionKey } from '../rules/page.ts';
 
-const FIELD_WRITERS: { readonly [K in Kind]?: (field: never) => SQLInputValue } = {
+const FIELD_WRITERS: { readonly [K in FieldKind]?: (field: never) => SQLInputValue } = {
   flag: (flag: boolean) => (flag ? 1 : 0),
-  list: (items: readonly string[]) => canonicalText([...items]),
-  plain: (items: object) => canonicalText(fromPlain(items)),
-  minions: (minions: readonly { master: string; id: string }[]) => canonicalText(minions.map(minionCursor)),
+  list: (items: readonly string[]) => stringifyCanonical([...items]),
+  plain: (items: object) => stringifyCanonical(fromPlain(items)),
+  minions: (minions: readonly { master: string; id: string }[]) =>
+    stringifyCanonical(minions.map(toMinionKey)),
 };
 
 /** Converts a field to its column values. */
-export function toColumns(kind: Kind, field: unknown): SQLInputValue[] {
-  if (kind === 'value') return valueColumns(field as string);
+export function toColumns(kind: FieldKind, field: unknown): SQLInputValue[] {
+  if (kind === 'value') return toValueColumns(field as string);
   if (field === undefined) return [null];
   const write = FIELD_WRITERS[kind];
   return [write === undefined ? (field as SQLInputValue) : write(field as never)];
@@ -24,7 +25,7 @@ export function toColumns(kind: Kind, field: unknown): SQLInputValue[] {
 const ORDER_MARKER = ',"$order":';
 
 /** Splits a serialized value into the `value` and `key_order` columns. */
-export function valueColumns(text: string): [value: string, keyOrder: string | null] {
+export function toValueColumns(text: string): [value: string, keyOrder: string | null] {
   const index = text.startsWith('{"$enc":') ? text.lastIndexOf(ORDER_MARKER) : -1;
   return index === -1
     ? [text, null]
@@ -42,7 +43,7 @@ export function selectValue(table: string): string {
 }
 
 /** Selects a column that older files may lack, with the same fallback as `selectValue`. */
-export function selectAdded(table: string, column: string, key: readonly string[]): string {
+export function selectAddedColumn(table: string, column: string, key: readonly string[]): string {
   const isSameRow = key.map((keyColumn) => `o.${keyColumn} = ${table}.${keyColumn}`).join(' AND ');
   return `(SELECT (SELECT ${column} FROM main.${table} o WHERE ${isSameRow}) FROM (SELECT NULL AS ${column}))`;
 }

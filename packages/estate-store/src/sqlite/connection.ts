@@ -2,8 +2,8 @@ import { chmodSync, closeSync, mkdirSync, openSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { canonicalText } from '@colonnade/value';
-import { readText } from '../records/text.ts';
+import { stringifyCanonical } from '@colonnade/value';
+import { unpackText } from '../records/text.ts';
 
 /** A connection with its prepared statements. It offers no iterators, because an open iterator pins an old snapshot. */
 export type Db = {
@@ -32,7 +32,9 @@ export function openConnection(path: string, options: { readOnly: boolean; busyT
     timeout: options.busyTimeoutMs,
     enableForeignKeyConstraints: true,
   });
-  raw.function('sorted_text', { deterministic: true }, (text) => canonicalText(readText(String(text))));
+  raw.function('sorted_text', { deterministic: true }, (text) =>
+    stringifyCanonical(unpackText(String(text))),
+  );
   const statements = new Map<string, StatementSync>();
   const arrayStatements = new Map<string, StatementSync>();
   const prepare = (sql: string, cache = statements): StatementSync => {

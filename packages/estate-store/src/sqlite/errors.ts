@@ -1,5 +1,5 @@
-import type { Reasoned } from '@colonnade/contracts';
-import { ColonnadeError, type ErrorCode, reasonOf } from '@colonnade/contracts/basics';
+import type { ReasonWithDetails } from '@colonnade/contracts';
+import { ColonnadeError, type ErrorCode, getErrorReason } from '@colonnade/contracts/basics';
 import { HeldError } from '../rules/protection.ts';
 
 /** SQLite's primary result codes (https://sqlite.org/rescode.html) for a temporary failure or an unusable file. */
@@ -35,7 +35,7 @@ export function toStoreError(error: unknown): ColonnadeError {
 }
 
 /** @throws ColonnadeError in place of any error from `run` */
-export function guard<T>(run: () => T): T {
+export function withStoreErrors<T>(run: () => T): T {
   try {
     return run();
   } catch (error) {
@@ -69,27 +69,27 @@ export function isDuplicateKey(error: unknown): boolean {
 }
 
 /** An error as plain data for passing between threads, because a structured clone would lose its class. */
-export type ErrorMessage = {
+export type PackedError = {
   code: ErrorCode;
   message: string;
   field: string | undefined;
   cause: string | undefined;
-  why: Reasoned | undefined;
+  why: ReasonWithDetails | undefined;
 };
 
-export function packError(error: unknown): ErrorMessage {
+export function packError(error: unknown): PackedError {
   const storeError = toStoreError(error);
   const { code, message, field, cause } = storeError;
   return {
     code,
     message,
     field,
-    why: reasonOf(storeError),
+    why: getErrorReason(storeError),
     cause: cause instanceof Error ? cause.message : undefined,
   };
 }
 
-export function unpackError(packed: ErrorMessage): ColonnadeError {
+export function unpackError(packed: PackedError): ColonnadeError {
   if (packed.why?.reason === 'held') return new HeldError(packed.why.details.protections);
   return new ColonnadeError(packed.code, packed.message, {
     ...packed.why,

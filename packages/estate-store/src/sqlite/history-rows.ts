@@ -3,7 +3,7 @@ import type { HistoryRows, VersionKey, VersionSource } from '../records/history-
 import { snakeCase } from '../records/records.ts';
 import type { Db } from './connection.ts';
 import { IS_OUTLINE, IS_RELOCATION } from './schema.ts';
-import { AMONG, conditionsOf, find, SQL, toRow } from './statements.ts';
+import { buildConditions, findRows, IN_JSON_LIST, TABLE_SQL, toRow } from './statements.ts';
 
 /** Names the index, because SQLite would rather scan one that saves it a sort. */
 function buildSourceClause(
@@ -13,7 +13,7 @@ function buildSourceClause(
 ): string {
   if (source === 'relocations') return `INDEXED BY relocations_by_${indexKind} WHERE ${IS_RELOCATION}`;
   params.push(JSON.stringify(source));
-  return `INDEXED BY pillar_versions_by_${indexKind} WHERE pillarenv ${AMONG}`;
+  return `INDEXED BY pillar_versions_by_${indexKind} WHERE pillarenv ${IN_JSON_LIST}`;
 }
 
 export function createHistoryRows(db: Db): HistoryRows {
@@ -32,8 +32,8 @@ export function createHistoryRows(db: Db): HistoryRows {
         updatedAtMs: { from: sinceMs, below: untilMs },
       };
       const filter = buildSourceClause(source, sinceMs === undefined ? 'tick' : 'time', params);
-      const conditions = [filter, ...conditionsOf('marks', where, params), '(tick != ? OR pid > ?)'];
-      const sql = `${SQL.marks.select} ${conditions.join(' AND ')} ORDER BY tick DESC, pid LIMIT +?`;
+      const conditions = [filter, ...buildConditions('marks', where, params), '(tick != ? OR pid > ?)'];
+      const sql = `${TABLE_SQL.marks.select} ${conditions.join(' AND ')} ORDER BY tick DESC, pid LIMIT +?`;
       return db
         .lists(sql, ...params, after?.tick ?? 0, after?.pid ?? '', limit)
         .map((columns) => toRow('marks', columns));
@@ -45,7 +45,7 @@ export function createHistoryRows(db: Db): HistoryRows {
       return db.all<VersionKey>(sql, ...params, above);
     },
     findEnds: (pids, order, upTo) =>
-      pids.flatMap((pid) => find(db, 'marks', { where: { pid, tick: { upTo } }, order, limit: 1 })),
+      pids.flatMap((pid) => findRows(db, 'marks', { where: { pid, tick: { upTo } }, order, limit: 1 })),
     findDeletions: ({ name = null, after, limit }) =>
       readPids(
         `SELECT pid FROM pillar_versions INDEXED BY deletions
@@ -67,7 +67,7 @@ export function createHistoryRows(db: Db): HistoryRows {
     keepStood: (pids, pillarenvs) =>
       filterPids(
         pids,
-        `INDEXED BY pillar_versions_by_env WHERE pillarenv ${AMONG}`,
+        `INDEXED BY pillar_versions_by_env WHERE pillarenv ${IN_JSON_LIST}`,
         JSON.stringify(pillarenvs),
       ),
     keepOutlined: (pids) => filterPids(pids, `INDEXED BY outline_versions WHERE ${IS_OUTLINE}`),

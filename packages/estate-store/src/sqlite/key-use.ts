@@ -1,10 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { type RewrapProgress, SEALED_BYTES, type SealedRow } from '../port-keys.ts';
-import { readText } from '../records/text.ts';
-import { stillUsed } from '../rules/key-use.ts';
-import { openSealedCursor, writeSealedCursor } from '../rules/sealed-cursor.ts';
+import { type RewrapProgress, SEALED_PAGE_BYTES, type SealedRow } from '../port-keys.ts';
+import { unpackText } from '../records/text.ts';
+import { keyInUseError } from '../rules/key-use.ts';
+import { formatSealedCursor, parseSealedCursor } from '../rules/sealed-cursor.ts';
 import type { Db } from './connection.ts';
-import type { Jobs } from './protocol.ts';
+import type { WriterJobs } from './protocol.ts';
 
 /** The tables that can contain encrypted values. */
 const TABLES = ['pillars', 'pillar_versions', 'import_rows'] as const;
@@ -29,7 +29,7 @@ export function listSealed(
   kid: string,
   { after, limit }: { after: string | undefined; limit: number },
 ): { rows: SealedRow[]; next: string | undefined } {
-  const { table, pid, tick } = openSealedCursor(after);
+  const { table, pid, tick } = parseSealedCursor(after);
   const name = table === 'pillars' ? 'pillars' : 'pillar_versions';
   // Read only keys and sizes first, so that no more values are loaded than fit on a page.
   const entries = db.all<Row>(
@@ -45,15 +45,15 @@ export function listSealed(
   });
   const last = pageEntries.at(-1);
   const isEnd = pageEntries.length === entries.length && entries.length < limit;
-  return { rows, next: writeSealedCursor(table, isEnd ? undefined : last) };
+  return { rows, next: formatSealedCursor(table, isEnd ? undefined : last) };
 }
 
-/** Returns the leading rows that fit in SEALED_BYTES, but always at least one. */
+/** Returns the leading rows that fit in SEALED_PAGE_BYTES, but always at least one. */
 function takePage(entries: readonly Row[]): readonly Row[] {
   let bytes = 0;
   const overflowIndex = entries.findIndex((entry, i) => {
     bytes += entry.bytes;
-    return i > 0 && bytes > SEALED_BYTES;
+    return i > 0 && bytes > SEALED_PAGE_BYTES;
   });
   return overflowIndex === -1 ? entries : entries.slice(0, overflowIndex);
 }
@@ -65,12 +65,12 @@ function toSealed({ pid, tgt_type, tgt_id, pillarenv, name, value }: Row): Seale
     tgtId: tgt_id,
     pillarenv,
     name,
-    value: readText(value),
+    value: unpackText(value),
   };
 }
 
 /** Runs in the open transaction. A value is swapped only if its whole text matches. */
-export function swapSealed(db: Db, swaps: Jobs['swapSealed']['ask']): number {
+export function swapSealed(db: Db, swaps: WriterJobs['swapSealed']['ask']): number {
   let swapped = 0;
   for (const { pid, from, to } of swaps) {
     const changed =
@@ -91,11 +91,11 @@ export function readClosedKids(db: Db): readonly string[] {
 }
 
 /** Runs in the open transaction, so no other write can come between the check and the update. */
-export function closeKids(db: Db, kids: Jobs['closeKids']['ask']): undefined {
+export function closeKids(db: Db, kids: WriterJobs['closeKids']['ask']): undefined {
   const before = readClosedKids(db);
   for (const kid of kids.filter((candidate) => !before.includes(candidate)))
     for (const table of TABLES)
-      if (db.get(`SELECT 1 FROM ${table} WHERE kid = ? LIMIT 1`, kid) !== undefined) throw stillUsed(kid);
+      if (db.get(`SELECT 1 FROM ${table} WHERE kid = ? LIMIT 1`, kid) !== undefined) throw keyInUseError(kid);
   if (db.run('UPDATE meta SET closed_kids = ?', JSON.stringify(kids)) === 1) return;
   throw new ColonnadeError('unavailable', 'the estate has no clock');
 }

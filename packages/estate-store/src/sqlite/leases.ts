@@ -1,7 +1,7 @@
 import type { Lease } from '../records/traces.ts';
 import { checkFence, checkTtl } from '../rules/lease.ts';
 import type { Db } from './connection.ts';
-import type { Jobs } from './protocol.ts';
+import type { WriterJobs } from './protocol.ts';
 
 type LeaseRow = { holder: string; fence: number; expires_at_ms: number };
 
@@ -9,7 +9,11 @@ type LeaseRow = { holder: string; fence: number; expires_at_ms: number };
  * Takes or renews a lease. A holder that renews in time keeps its fence. Taking an expired lease gives a higher fence,
  * even to the same holder.
  */
-export function acquireLease(db: Db, request: Jobs['acquireLease']['ask'], nowMs: number): Lease | undefined {
+export function acquireLease(
+  db: Db,
+  request: WriterJobs['acquireLease']['ask'],
+  nowMs: number,
+): Lease | undefined {
   const { name, holder, ttlMs } = request;
   checkTtl(ttlMs);
   const row = db.get<LeaseRow>('SELECT holder, fence, expires_at_ms FROM leases WHERE name = ?', name);
@@ -27,12 +31,12 @@ export function acquireLease(db: Db, request: Jobs['acquireLease']['ask'], nowMs
 }
 
 /** Makes the lease available immediately. The row is kept because its fence must never decrease. */
-export function releaseLease(db: Db, { name, holder }: Jobs['releaseLease']['ask']): void {
+export function releaseLease(db: Db, { name, holder }: WriterJobs['releaseLease']['ask']): void {
   db.run('UPDATE leases SET expires_at_ms = 0 WHERE name = ? AND holder = ?', name, holder);
 }
 
 /** @throws ColonnadeError `conflict` if the fence is outdated, in which case nothing is dropped */
-export function dropOutbox(db: Db, { tick, index, lease, fence }: Jobs['dropOutbox']['ask']): void {
+export function dropOutbox(db: Db, { tick, index, lease, fence }: WriterJobs['dropOutbox']['ask']): void {
   const row = db.get<{ fence: number }>('SELECT fence FROM leases WHERE name = ?', lease);
   checkFence(row?.fence === fence);
   db.run('DELETE FROM outbox WHERE (tick, idx) <= (?, ?)', tick, index);

@@ -2,16 +2,16 @@ import { randomUUID } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { RECORD_TABLES } from '../records/records.ts';
 import { INCARNATION_JUMP } from '../rules/clock.ts';
-import { checkNotNewer } from '../rules/schema-number.ts';
+import { assertSchemaSupported } from '../rules/schema-number.ts';
 import type { Db } from './connection.ts';
-import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
+import { MIGRATIONS, SCHEMA_ADDITIONS, SCHEMA_VERSION } from './schema.ts';
 
 /**
  * Migrates the file to the current schema. The write lock ensures that only one process does the work. With
  * `newIncarnation`, the clock gets a new incarnation in the same transaction.
  * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate
  */
-export function migrate(db: Db, options: { newIncarnation: boolean }, additions = ADDITIONS): void {
+export function migrate(db: Db, options: { newIncarnation: boolean }, additions = SCHEMA_ADDITIONS): void {
   const isCurrent =
     readSchemaVersion(db) >= SCHEMA_VERSION && findMissingAdditions(db, additions).length === 0;
   if (isCurrent && !options.newIncarnation) return;
@@ -43,11 +43,11 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
  * Lets a read-only connection read a file from an earlier release. Missing tables appear empty, and missing columns
  * NULL.
  */
-export function assumeAddedColumns(db: Db): void {
-  const missing = findMissingAdditions(db, ADDITIONS);
+export function emulateAddedColumns(db: Db): void {
+  const missing = findMissingAdditions(db, SCHEMA_ADDITIONS);
   for (const table of RECORD_TABLES) {
-    const create = missing.find((sql) => sql === ADDITIONS[table]);
-    const added = Object.entries(ADDITIONS).filter(
+    const create = missing.find((sql) => sql === SCHEMA_ADDITIONS[table]);
+    const added = Object.entries(SCHEMA_ADDITIONS).filter(
       ([name, sql]) => name.startsWith(`${table}.`) && missing.includes(sql),
     );
     if (create !== undefined) {
@@ -61,7 +61,7 @@ export function assumeAddedColumns(db: Db): void {
 }
 
 /** Returns the statements for the additions that the file does not have yet. */
-function findMissingAdditions(db: Db, additions: typeof ADDITIONS): readonly string[] {
+function findMissingAdditions(db: Db, additions: typeof SCHEMA_ADDITIONS): readonly string[] {
   const rows = db.all<{ name: string }>(`
     SELECT name FROM sqlite_schema WHERE type IN ('table', 'index')
     UNION ALL SELECT t.name || '.' || c.name FROM sqlite_schema t, pragma_table_xinfo(t.name) c WHERE t.type = 'table'`);
@@ -88,7 +88,7 @@ export function readSchemaVersion(db: Db): number {
   // Other programs have a table named meta too, with other columns.
   const row = db.get<{ schema_version: number; incarnation?: string }>('SELECT * FROM meta LIMIT 1');
   if (row?.incarnation === undefined) throw notAnEstateError();
-  checkNotNewer(row.schema_version, SCHEMA_VERSION);
+  assertSchemaSupported(row.schema_version, SCHEMA_VERSION);
   return row.schema_version;
 }
 

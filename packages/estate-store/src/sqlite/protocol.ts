@@ -1,11 +1,11 @@
 import type { PackedBatch } from '../mutations/batch.ts';
 import type { PackedChange } from '../mutations/import.ts';
-import type { MinionNotes } from '../mutations/note-minions.ts';
-import type { BatchHead } from '../mutations/transaction.ts';
+import type { MinionEvidence } from '../mutations/note-minions.ts';
+import type { BatchHeader } from '../mutations/transaction.ts';
 import type { Retention } from '../port-history.ts';
 import type { RewrapProgress } from '../port-keys.ts';
 import type { Clock, Lease } from '../records/traces.ts';
-import type { ErrorMessage } from './errors.ts';
+import type { PackedError } from './errors.ts';
 
 /**
  * The messages between the caller's thread and the writer thread. Values are sent as canonical text, because a
@@ -16,7 +16,7 @@ export type PackedResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: string; tick: number };
 
-export type Jobs = {
+export type WriterJobs = {
   write: { ask: PackedBatch; answer: PackedResult };
   dropOutbox: { ask: { tick: number; index: number; lease: string; fence: number }; answer: undefined };
   acquireLease: { ask: { name: string; holder: string; ttlMs: number }; answer: Lease | undefined };
@@ -26,10 +26,10 @@ export type Jobs = {
   };
   releaseLease: { ask: { name: string; holder: string }; answer: undefined };
   noteTokenUse: { ask: { id: string; atMs: number }; answer: undefined };
-  noteMinions: { ask: MinionNotes; answer: undefined };
+  noteMinions: { ask: MinionEvidence; answer: undefined };
   stageImport: { ask: { id: string; changes: readonly PackedChange[] }; answer: undefined };
   applyImport: {
-    ask: { id: string; changes: number; last: readonly PackedChange[] } & BatchHead;
+    ask: { id: string; changes: number; last: readonly PackedChange[] } & BatchHeader;
     answer: Clock;
   };
   dropImports: { ask: { id: string } | { idleSinceMs: number }; answer: { imports: number; more: boolean } };
@@ -40,17 +40,17 @@ export type Jobs = {
   ping: { ask: undefined; answer: undefined };
 };
 
-export type JobKind = keyof Jobs;
+export type WriterJobKind = keyof WriterJobs;
 
-export type Job = { [K in JobKind]: { kind: K; ask: Jobs[K]['ask'] } }[JobKind];
+export type WriterJob = { [K in WriterJobKind]: { kind: K; ask: WriterJobs[K]['ask'] } }[WriterJobKind];
 
-export type Request = { id: number; job: Job } | 'close';
+export type WriterRequest = { id: number; job: WriterJob } | 'close';
 
-export type Reply =
+export type WriterReply =
   | { type: 'ready' }
-  | { type: 'failed'; error: ErrorMessage }
+  | { type: 'failed'; error: PackedError }
   | { type: 'answer'; id: number; answer: unknown }
-  | { type: 'error'; id: number; error: ErrorMessage };
+  | { type: 'error'; id: number; error: PackedError };
 
 export type WriterOptions = {
   path: string;

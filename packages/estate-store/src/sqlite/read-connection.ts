@@ -1,8 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Await } from '../records/await.ts';
+import type { Awaitable } from '../records/await.ts';
 import type { Clock } from '../records/traces.ts';
-import { checkForward, type ReadClock } from '../rules/clock.ts';
-import { checkNotNewer } from '../rules/schema-number.ts';
+import { assertClockNotRewound, type ClockState } from '../rules/clock.ts';
+import { assertSchemaSupported } from '../rules/schema-number.ts';
 import { type Db, openConnection } from './connection.ts';
 import { toStoreError } from './errors.ts';
 import { readSchemaVersion } from './migrate.ts';
@@ -19,7 +19,7 @@ export type ReadConnection = {
    * transaction. It ends with the last of them, before the event loop continues.
    * @throws ColonnadeError `unavailable` when the store cannot answer
    */
-  read<T>(run: (rows: SqliteRows, clock: ReadClock, db: Db) => Await<T>): Promise<T>;
+  read<T>(run: (rows: SqliteRows, clock: ClockState, db: Db) => Awaitable<T>): Promise<T>;
   /**
    * Like `read`, but caches the result until the next write, which SQLite reports exactly. Callers must not modify the
    * result.
@@ -30,7 +30,7 @@ export type ReadConnection = {
 };
 
 /** An open file and its number of active readers. */
-type Session = { db: Db; rows: SqliteRows; readers: number; clock: ReadClock | undefined };
+type Session = { db: Db; rows: SqliteRows; readers: number; clock: ClockState | undefined };
 
 export function createReadConnection(path: string, busyTimeoutMs: number): ReadConnection {
   let session: Session | undefined;
@@ -52,14 +52,14 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
     session = { db, rows: createRows(db), readers: 0, clock: undefined };
     return session;
   };
-  const begin = ({ db }: Session): ReadClock => {
+  const begin = ({ db }: Session): ClockState => {
     db.run('BEGIN');
     const clock = readClock(db);
-    checkForward(lastClock, clock);
+    assertClockNotRewound(lastClock, clock);
     lastClock = clock;
     return clock;
   };
-  const inSession = async <T>(run: (session: Session) => Await<T>): Promise<T> => {
+  const inSession = async <T>(run: (session: Session) => Awaitable<T>): Promise<T> => {
     let activeSession: Session | undefined;
     try {
       activeSession = open();
@@ -150,11 +150,11 @@ export function openReadOnly(path: string, busyTimeoutMs: number): Db {
 }
 
 /** Must be a transaction's first read. It fixes the snapshot, so the clock is never newer than the rows. */
-export function readClock(db: Db): ReadClock {
+export function readClock(db: Db): ClockState {
   const row = db.get<{ schema_version: number; incarnation: string; tick: number; changes_floor: number }>(
     'SELECT schema_version, incarnation, tick, changes_floor FROM meta',
   );
   if (row === undefined) throw new ColonnadeError('unavailable', 'the estate has no clock');
-  checkNotNewer(row.schema_version, SCHEMA_VERSION);
+  assertSchemaSupported(row.schema_version, SCHEMA_VERSION);
   return { incarnation: row.incarnation, tick: row.tick, changesFloor: row.changes_floor };
 }

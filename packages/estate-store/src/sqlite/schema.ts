@@ -280,7 +280,7 @@ export const IS_RELOCATION = "op IN ('move', 'restore')";
 export const IS_OUTLINE = `is_secret = 1 AND instr(value, '"$outline":"{\\"hidden') > 0`;
 
 /** The tables, columns (`table.column`) and indexes added after schema 10. Each is created if it is missing. */
-export const ADDITIONS: Readonly<Record<string, string>> = {
+export const SCHEMA_ADDITIONS: Readonly<Record<string, string>> = {
   'masters.serve': 'ALTER TABLE masters ADD COLUMN serve TEXT',
   'tasks.delivery': 'ALTER TABLE tasks ADD COLUMN delivery TEXT',
   'pillars.key_order': 'ALTER TABLE pillars ADD COLUMN key_order TEXT',
@@ -393,7 +393,7 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   'minion_states.rekeyed_at_ms': 'ALTER TABLE minion_states ADD COLUMN rekeyed_at_ms INTEGER',
   rekeyed_minions:
     'CREATE INDEX rekeyed_minions ON minion_states (incarnation, master, id) WHERE rekeyed_at_ms IS NOT NULL',
-  // 1 for an outline that a user wrote: see hasWrittenOutline.
+  // 1 for an outline that a user wrote: see hasUserOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (
       iif(${IS_OUTLINE}, 1, NULL)

@@ -1,7 +1,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { packError } from './errors.ts';
-import type { Reply, Request, WriterOptions } from './protocol.ts';
+import type { WriterOptions, WriterReply, WriterRequest } from './protocol.ts';
 import { openWriter, type QueuedJob, type Writer } from './writer.ts';
 
 /** The delay between attempts to erase the traces of a purge. */
@@ -12,7 +12,7 @@ const SCRUB_RETRY_MS = 5000;
  * port is closed after the file.
  */
 export function serveWriter(port: MessagePort, options: WriterOptions): void {
-  const send = (reply: Reply) => port.postMessage(reply);
+  const send = (reply: WriterReply) => port.postMessage(reply);
   let writer: Writer;
   try {
     writer = openWriter(options);
@@ -36,7 +36,7 @@ export function serveWriter(port: MessagePort, options: WriterOptions): void {
     },
   });
 
-  port.on('message', (request: Request) => {
+  port.on('message', (request: WriterRequest) => {
     if (request === 'close') closing = true;
     else queue.push(request);
     schedule();

@@ -3,21 +3,21 @@ import type { SQLInputValue } from 'node:sqlite';
 import { toPlain } from '@colonnade/value';
 import {
   ALL_TABLES,
-  FIELDS,
-  type Kind,
-  keyFieldsOf,
-  ofEach,
-  type RowOf,
+  type FieldKind,
+  getKeyFields,
+  objectFromKeys,
+  type RowByTable,
   type StoredField,
   snakeCase,
+  TABLE_FIELDS,
   type Table,
 } from '../records/records.ts';
-import type { Query, Range, Where } from '../records/rows.ts';
-import { readText } from '../records/text.ts';
-import { readMinionCursor } from '../rules/page.ts';
-import { selectAdded, selectValue } from './columns.ts';
+import type { RangeCondition, RowQuery, Where } from '../records/rows.ts';
+import { unpackText } from '../records/text.ts';
+import { parseMinionCursor } from '../rules/page.ts';
+import { selectAddedColumn, selectValue } from './columns.ts';
 import type { Db } from './connection.ts';
-import { ADDITIONS } from './schema.ts';
+import { SCHEMA_ADDITIONS } from './schema.ts';
 
 /** The tables whose SQL names differ from those in `records.ts`. */
 const SQL_TABLE_NAMES: { readonly [T in Table]?: string } = {
@@ -27,15 +27,15 @@ const SQL_TABLE_NAMES: { readonly [T in Table]?: string } = {
   fences: 'leases',
 };
 const toTableName = (table: Table) => SQL_TABLE_NAMES[table] ?? table;
-export const columnOf = (name: string) => (name === 'index' ? 'idx' : snakeCase(name));
-export const columnsOf = ({ name, kind }: StoredField) =>
-  kind === 'value' ? [name, 'key_order'] : [columnOf(name)];
+export const toColumnName = (name: string) => (name === 'index' ? 'idx' : snakeCase(name));
+export const listColumnNames = ({ name, kind }: StoredField) =>
+  kind === 'value' ? [name, 'key_order'] : [toColumnName(name)];
 function buildSelectExpression(table: Table, { name, kind }: StoredField): string {
-  const [tableName, column] = [toTableName(table), columnOf(name)];
+  const [tableName, column] = [toTableName(table), toColumnName(name)];
   if (kind === 'value') return selectValue(tableName);
-  // The fallback needs the table itself. `assumeAddedColumns` covers the tables that were added too.
-  if (tableName in ADDITIONS || !(`${tableName}.${column}` in ADDITIONS)) return column;
-  return selectAdded(tableName, column, keyFieldsOf(table).map(columnOf));
+  // The fallback needs the table itself. `emulateAddedColumns` covers the tables that were added too.
+  if (tableName in SCHEMA_ADDITIONS || !(`${tableName}.${column}` in SCHEMA_ADDITIONS)) return column;
+  return selectAddedColumn(tableName, column, getKeyFields(table).map(toColumnName));
 }
 
 /** Memberships are stored in their own table, and are selected as ordered JSON lists. */
@@ -48,25 +48,25 @@ const MEMBERSHIPS = new Map([
 ]);
 const isMembership = (table: Table, name: string) => table === 'minions' && MEMBERSHIPS.has(name);
 
-const FIELD_READERS: { readonly [K in Kind]?: (raw: never) => unknown } = {
+const FIELD_READERS: { readonly [K in FieldKind]?: (raw: never) => unknown } = {
   flag: (flag: number) => flag === 1,
-  list: readText,
-  plain: (text: string) => toPlain(readText(text)),
-  minions: (text: string) => (readText(text) as string[]).map(readMinionCursor),
-  json: readText,
-  value: readText,
+  list: unpackText,
+  plain: (text: string) => toPlain(unpackText(text)),
+  minions: (text: string) => (unpackText(text) as string[]).map(parseMinionCursor),
+  json: unpackText,
+  value: unpackText,
 };
 
 /** The fixed statements for each table. */
-export const SQL = ofEach(ALL_TABLES, (table) => {
+export const TABLE_SQL = objectFromKeys(ALL_TABLES, (table) => {
   const name = toTableName(table);
-  const key = keyFieldsOf(table).map(columnOf);
+  const key = getKeyFields(table).map(toColumnName);
   const keyClause = `WHERE ${key.map((column) => `${column} = ?`).join(' AND ')}`;
-  const columns = FIELDS[table].map((field) =>
+  const columns = TABLE_FIELDS[table].map((field) =>
     isMembership(table, field.name) ? MEMBERSHIPS.get(field.name) : buildSelectExpression(table, field),
   );
-  const storedFields = FIELDS[table].filter((field) => !isMembership(table, field.name));
-  const names = storedFields.flatMap(columnsOf);
+  const storedFields = TABLE_FIELDS[table].filter((field) => !isMembership(table, field.name));
+  const names = storedFields.flatMap(listColumnNames);
   const insert = `INSERT INTO ${name} (${names}) VALUES (${names.map(() => '?')})`;
   return {
     name,
@@ -83,9 +83,9 @@ export const SQL = ofEach(ALL_TABLES, (table) => {
   };
 });
 
-export function toRow<T extends Table>(table: T, values: readonly unknown[]): RowOf[T] {
+export function toRow<T extends Table>(table: T, values: readonly unknown[]): RowByTable[T] {
   const row: Record<string, unknown> = {};
-  const fields = FIELDS[table];
+  const fields = TABLE_FIELDS[table];
   for (let i = 0; i < fields.length; i++) {
     const { name, kind, missing } = fields[i] as StoredField;
     const column = values[i];
@@ -93,7 +93,7 @@ export function toRow<T extends Table>(table: T, values: readonly unknown[]): Ro
     const read = FIELD_READERS[kind];
     row[name] = column === null ? undefined : read === undefined ? column : read(column as never);
   }
-  return row as RowOf[T];
+  return row as RowByTable[T];
 }
 
 /**
@@ -102,7 +102,7 @@ export function toRow<T extends Table>(table: T, values: readonly unknown[]): Ro
  */
 const JSON_DELIMITERS = /[,{}]/u;
 
-const OPERATORS: { readonly [O in keyof Range]-?: (column: string, limit: unknown) => string } = {
+const OPERATORS: { readonly [O in keyof RangeCondition]-?: (column: string, limit: unknown) => string } = {
   above: (column) => `${column} > ?`,
   from: (column) => `${column} >= ?`,
   upTo: (column) => `${column} <= ?`,
@@ -119,40 +119,40 @@ const OPERATORS: { readonly [O in keyof Range]-?: (column: string, limit: unknow
  * without changing the value.
  */
 export const EQUALS = '= +?';
-export const AMONG = 'IN (SELECT value FROM json_each(?))';
-export const MEMBERS_OF = `master, minion_id FROM minion_collections WHERE collection_id ${AMONG}`;
-const IS_MEMBER = `(master, id) IN (SELECT ${MEMBERS_OF})`;
+export const IN_JSON_LIST = 'IN (SELECT value FROM json_each(?))';
+export const COLLECTION_MEMBERS = `master, minion_id FROM minion_collections WHERE collection_id ${IN_JSON_LIST}`;
+const IS_MEMBER = `(master, id) IN (SELECT ${COLLECTION_MEMBERS})`;
 /** Tests one minion's memberships, whereas `IS_MEMBER` first lists all members. */
 export const IS_ALSO_MEMBER = `EXISTS (SELECT 1 FROM minion_collections c
-  WHERE c.master = minions.master AND c.minion_id = minions.id AND +c.collection_id ${AMONG})`;
+  WHERE c.master = minions.master AND c.minion_id = minions.id AND +c.collection_id ${IN_JSON_LIST})`;
 
 /** Builds the conditions of a `WHERE` clause, and appends their parameters to `params`. */
-export function conditionsOf(table: Table, where: Where, params: SQLInputValue[]): string[] {
+export function buildConditions(table: Table, where: Where, params: SQLInputValue[]): string[] {
   const conditions: string[] = [];
   const add = (condition: string, param: unknown) => {
     conditions.push(condition);
     params.push(typeof param === 'boolean' ? Number(param) : (param as SQLInputValue));
   };
   for (const [name, expected] of Object.entries(where)) {
-    const column = columnOf(name);
+    const column = toColumnName(name);
     if (expected === undefined) continue;
     if (Array.isArray(expected))
-      add(isMembership(table, name) ? IS_MEMBER : `${column} ${AMONG}`, JSON.stringify(expected));
+      add(isMembership(table, name) ? IS_MEMBER : `${column} ${IN_JSON_LIST}`, JSON.stringify(expected));
     else if (typeof expected === 'boolean') conditions.push(`${column} = ${Number(expected)}`);
     else if (typeof expected !== 'object') add(`${column} ${EQUALS}`, expected);
     else
       for (const [operator, bound] of Object.entries(expected))
-        if (bound !== undefined) add(OPERATORS[operator as keyof Range](column, bound), bound);
+        if (bound !== undefined) add(OPERATORS[operator as keyof RangeCondition](column, bound), bound);
   }
   return conditions;
 }
 
-export const whereOf = (conditions: readonly string[]) =>
+export const buildWhereClause = (conditions: readonly string[]) =>
   conditions.length === 0 ? '' : `WHERE ${conditions.join(' AND ')}`;
 
-export function keyParams(table: Table, key: string): string[] {
-  if (keyFieldsOf(table).length === 1) return [key];
-  const { master, id } = readMinionCursor(key);
+export function toKeyParams(table: Table, key: string): string[] {
+  if (getKeyFields(table).length === 1) return [key];
+  const { master, id } = parseMinionCursor(key);
   return [master, id];
 }
 
@@ -160,19 +160,19 @@ export function keyParams(table: Table, key: string): string[] {
  * SQLite recompiles a statement on every run if its limit, or a flag that selects its index, is a bare parameter. That
  * takes far longer than reading one row, so flags are inlined, and the limit has a unary plus.
  */
-export function find<T extends Table>(db: Db, table: T, query: Query): RowOf[T][] {
+export function findRows<T extends Table>(db: Db, table: T, query: RowQuery): RowByTable[T][] {
   const { where = {}, after, order = 'first', limit = -1, skip = 0 } = query;
-  const { select, key } = SQL[table];
+  const { select, key } = TABLE_SQL[table];
   const params: SQLInputValue[] = [];
-  const conditions = conditionsOf(table, where, params);
+  const conditions = buildConditions(table, where, params);
   if (after !== undefined) {
-    const last = keyParams(table, after);
+    const last = toKeyParams(table, after);
     conditions.push(`(${key}) > (${last.map(() => '?')})`);
     params.push(...last);
   }
-  const orderBy = order === 'first' ? key : SQL[table].last;
+  const orderBy = order === 'first' ? key : TABLE_SQL[table].last;
   // SQLite would rather scan all outlines than sort those of a few scopes.
   const index = where.hasOutline && where.pillarenv ? 'INDEXED BY outlines_by_env' : '';
-  const sql = `${select} ${index} ${whereOf(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
+  const sql = `${select} ${index} ${buildWhereClause(conditions)} ORDER BY ${orderBy} LIMIT +? OFFSET ?`;
   return db.lists(sql, ...params, limit, skip).map((values) => toRow(table, values));
 }

@@ -2,11 +2,11 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey, Clock } from '../records/traces.ts';
-import { type ClaimMarks, checkBasis, claimsOf, markClaims } from '../rules/claims.ts';
-import type { ReadClock } from '../rules/clock.ts';
+import { type ClaimMarks, checkBasis, getClaimsToStore, updateClaimMarks } from '../rules/claims.ts';
+import type { ClockState } from '../rules/clock.ts';
 import type { Db } from './connection.ts';
 import { readClosedKids } from './key-use.ts';
-import { createPillars } from './pillars.ts';
+import { createPillarWriter } from './pillars.ts';
 import { createRows } from './rows.ts';
 
 const NEXT_TICK = `UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick, changes_floor AS "changesFloor",
@@ -24,7 +24,7 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
     readClosedKids: () => readClosedKids(db),
     readProtections: () => rows.find('protections'),
     async makeTick({ by, atMs, events, basis }, run) {
-      const clock = requireClock(db.get<ReadClock & ClaimMarks>(NEXT_TICK));
+      const clock = requireClock(db.get<ClockState & ClaimMarks>(NEXT_TICK));
       const { incarnation, tick } = clock;
       if (basis !== undefined) await checkBasis(basis, clock, (since) => readClaims(db, since));
       const changedKeys = new Set<ChangeKey>();
@@ -35,13 +35,13 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
         atMs,
         change: markChanged,
         rows,
-        pillars: createPillars(db, { tick, by, atMs }),
+        pillars: createPillarWriter(db, { tick, by, atMs }),
       });
       for (const key of changedKeys) db.run('INSERT INTO changes VALUES (?, ?)', tick, key);
       for (const [index, { type, subject, data }] of events.entries()) {
         db.run('INSERT INTO outbox VALUES (?, ?, ?, ?, ?, ?)', tick, index, atMs, type, subject, data);
       }
-      storeClaims(db, claimsOf(basis), clock);
+      storeClaims(db, getClaimsToStore(basis), clock);
       trimChanges(db, tick - changeTicksKept);
       db.run('DELETE FROM idempotency WHERE expires_at_ms <= ?', Date.now());
       return { incarnation, tick };
@@ -63,7 +63,7 @@ function readClaims(db: Db, since: number): string[] {
 function storeClaims(db: Db, claims: readonly string[], clock: Clock & ClaimMarks): void {
   if (claims.length === 0) return;
   for (const claim of claims) db.run('INSERT INTO claims VALUES (?, ?)', clock.tick, claim);
-  const { claimedTick, linkedTick } = markClaims(clock, claims, clock.tick);
+  const { claimedTick, linkedTick } = updateClaimMarks(clock, claims, clock.tick);
   db.run('UPDATE meta SET claimed_tick = ?, linked_tick = ?', claimedTick, linkedTick);
 }
 

@@ -9,7 +9,9 @@ const MIN_SAFE_VERSION = [3, 51, 3] as const;
  * @param version in the format of `process.versions.sqlite`
  * @returns a warning for the operator, or undefined if it is safe
  */
-export function findSqliteFault(version: string | undefined = process.versions.sqlite): string | undefined {
+export function findSqliteVersionProblem(
+  version: string | undefined = process.versions.sqlite,
+): string | undefined {
   const parts = (version ?? '').split('.').map(Number);
   const index = MIN_SAFE_VERSION.findIndex((minimum, i) => parts[i] !== minimum);
   if (index < 0 || (parts[index] ?? 0) > (MIN_SAFE_VERSION[index] ?? 0)) return undefined;

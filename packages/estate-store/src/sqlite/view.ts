@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { EstateView, ViewRows } from '../port-bulk.ts';
 import type { CollectionCache } from '../reads/collection-cache.ts';
 import { createPickReads } from '../reads/picks.ts';
-import { guard, toStoreError } from './errors.ts';
+import { toStoreError, withStoreErrors } from './errors.ts';
 import { openReadOnly, readClock } from './read-connection.ts';
 import { createRows, readPages } from './rows.ts';
 
@@ -16,15 +16,15 @@ const PILLAR_ORDER = ['tgtType', 'tgtId', 'name', 'pillarenv'];
  * caller must dispose of it.
  */
 export function openView(path: string, busyTimeoutMs: number, cache: CollectionCache): EstateView {
-  const db = guard(() => openReadOnly(path, busyTimeoutMs));
-  const clock = guard(() => {
+  const db = withStoreErrors(() => openReadOnly(path, busyTimeoutMs));
+  const clock = withStoreErrors(() => {
     db.exec('BEGIN');
     return readClock(db);
   });
   const { incarnation, tick } = clock;
   const rows = createRows(db);
   return {
-    ...createPickReads(async (run) => guard(() => run(rows))),
+    ...createPickReads(async (run) => withStoreErrors(() => run(rows))),
     clock: { incarnation, tick },
     listCollections: () =>
       cache.read(rows, clock).then(cache.keep, (error: unknown) => {
@@ -33,7 +33,7 @@ export function openView(path: string, busyTimeoutMs: number, cache: CollectionC
     async *pages<K extends keyof ViewRows>(table: K) {
       const pages = readPages(db, table, PAGE_ROWS, table === 'pillars' ? PILLAR_ORDER : undefined);
       for (;;) {
-        const { value: page, done } = guard(() => pages.next());
+        const { value: page, done } = withStoreErrors(() => pages.next());
         if (done) return;
         yield page as ViewRows[K][];
         // Pages are read synchronously, so yield between them to let other requests run.

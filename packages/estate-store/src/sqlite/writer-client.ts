@@ -1,11 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { JobKind, Jobs, WriterOptions } from './protocol.ts';
-import { startThread, type WriterThread } from './writer-thread.ts';
+import type { WriterJobKind, WriterJobs, WriterOptions } from './protocol.ts';
+import { startWriterThread, type WriterThread } from './writer-thread.ts';
 
 /** The caller's side of the writer. */
 export type WriterClient = {
   /** Resolves after the commit. Rejects with `unavailable` if the writer stopped before it could answer. */
-  ask<K extends JobKind>(kind: K, request: Jobs[K]['ask']): Promise<Jobs[K]['answer']>;
+  ask<K extends WriterJobKind>(kind: K, request: WriterJobs[K]['ask']): Promise<WriterJobs[K]['answer']>;
   /** Waits for the queued jobs to finish, then stops the thread. */
   close(): Promise<void>;
 };
@@ -16,13 +16,13 @@ export type WriterClient = {
  * @throws ColonnadeError if the file cannot be opened
  */
 export async function startWriter(options: WriterOptions): Promise<WriterClient> {
-  let thread: WriterThread = await startThread(options);
+  let thread: WriterThread = await startWriterThread(options);
   let restarting: Promise<WriterThread> | undefined;
   let isClosed = false;
 
   const restart = async () => {
     try {
-      thread = await startThread({ ...options, newIncarnation: false });
+      thread = await startWriterThread({ ...options, newIncarnation: false });
       return thread;
     } finally {
       restarting = undefined;

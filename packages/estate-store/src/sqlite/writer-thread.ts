@@ -1,11 +1,18 @@
 import { Worker } from 'node:worker_threads';
 import { ColonnadeError } from '@colonnade/contracts';
 import { unpackError } from './errors.ts';
-import type { Job, JobKind, Jobs, Reply, Request, WriterOptions } from './protocol.ts';
+import type {
+  WriterJob,
+  WriterJobKind,
+  WriterJobs,
+  WriterOptions,
+  WriterReply,
+  WriterRequest,
+} from './protocol.ts';
 
 /** The worker thread that owns the write connection. */
 export type WriterThread = {
-  ask<K extends JobKind>(kind: K, request: Jobs[K]['ask']): Promise<Jobs[K]['answer']>;
+  ask<K extends WriterJobKind>(kind: K, request: WriterJobs[K]['ask']): Promise<WriterJobs[K]['answer']>;
   /** Waits for the queued jobs to finish, then stops the thread. */
   close(): Promise<void>;
   readonly hasEnded: boolean;
@@ -20,7 +27,7 @@ const MAX_QUEUED_JOBS = 4096;
  * Starts a thread, and resolves once the file is open and migrated.
  * @throws ColonnadeError if it cannot be opened
  */
-export async function startThread(options: WriterOptions): Promise<WriterThread> {
+export async function startWriterThread(options: WriterOptions): Promise<WriterThread> {
   const worker = new Worker(new URL('./writer-worker.ts', import.meta.url), { workerData: options });
   const pendingJobs = new Map<number, PendingJob>();
   const started = Promise.withResolvers<void>();
@@ -34,7 +41,7 @@ export async function startThread(options: WriterOptions): Promise<WriterThread>
     for (const { reject } of pendingJobs.values()) reject(stopError);
     pendingJobs.clear();
   };
-  worker.on('message', (reply: Reply) => {
+  worker.on('message', (reply: WriterReply) => {
     if (reply.type === 'ready') started.resolve();
     else if (reply.type === 'failed') started.reject(unpackError(reply.error));
     else settle(pendingJobs, reply);
@@ -51,7 +58,7 @@ export async function startThread(options: WriterOptions): Promise<WriterThread>
     await exited.promise;
     throw error;
   }
-  const post = (request: Request) => worker.postMessage(request);
+  const post = (request: WriterRequest) => worker.postMessage(request);
   return {
     async ask(kind, ask) {
       if (stopError !== undefined) throw stopError;
@@ -61,7 +68,7 @@ export async function startThread(options: WriterOptions): Promise<WriterThread>
       const { promise, resolve, reject } = Promise.withResolvers<never>();
       const id = nextId++;
       pendingJobs.set(id, { resolve, reject });
-      post({ id, job: { kind, ask } as Job });
+      post({ id, job: { kind, ask } as WriterJob });
       return promise;
     },
     async close() {
@@ -76,7 +83,7 @@ export async function startThread(options: WriterOptions): Promise<WriterThread>
 
 function settle(
   pendingJobs: Map<number, PendingJob>,
-  reply: Extract<Reply, { type: 'answer' | 'error' }>,
+  reply: Extract<WriterReply, { type: 'answer' | 'error' }>,
 ): void {
   const pendingJob = pendingJobs.get(reply.id);
   pendingJobs.delete(reply.id);

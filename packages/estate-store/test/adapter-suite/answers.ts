@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { AnswerDraft, WriteBatch } from '@colonnade/estate-store';
+import type { SavedResponseDraft, WriteBatch } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import * as h from './harness.ts';
 
 const HOUR_MS = 3_600_000;
 
-function buildDraft(overrides: Partial<AnswerDraft> = {}): AnswerDraft {
+function buildDraft(overrides: Partial<SavedResponseDraft> = {}): SavedResponseDraft {
   const response = fromPlain({ pid: 'p1', float: 1.5 });
   return {
     scope: 'ada POST /pillars k1',
@@ -17,11 +17,11 @@ function buildDraft(overrides: Partial<AnswerDraft> = {}): AnswerDraft {
   };
 }
 
-function buildBatch(pid: string, idempotency: AnswerDraft): WriteBatch {
+function buildBatch(pid: string, idempotency: SavedResponseDraft): WriteBatch {
   return h.batch([h.createPillar(pid)], [h.event({ pid })], { idempotency });
 }
 
-export function testAnswers(create: h.CreateHarness): void {
+export function testIdempotency(create: h.CreateHarness): void {
   test('a repeated request gets the first response and writes nothing', async () => {
     await h.withStore(create, async (store) => {
       const first = await store.write(buildBatch('p1', buildDraft()));

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
-import { type Basis, CLAIM_ALL, type EstateStore } from '@colonnade/estate-store';
+import { CLAIM_ALL, type EstateStore, type WriteBasis } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 const RACED = { code: 'conflict', reason: 'raced' };
 
-const readClock = async (store: EstateStore) => (await h.look(store)).clock;
+const readClock = async (store: EstateStore) => (await h.takeSnapshot(store)).clock;
 
-function write(store: EstateStore, basis?: Pick<Basis, 'clock'> & Partial<Basis>) {
+function write(store: EstateStore, basis?: Pick<WriteBasis, 'clock'> & Partial<WriteBasis>) {
   const overrides = basis && { basis: { dependsOn: [], claims: [], ...basis } };
   return store.write(h.batch([h.createPillar(randomUUID())], [], overrides));
 }
@@ -38,7 +38,7 @@ export function testClaims(create: h.CreateHarness): void {
       await write(store, { clock, dependsOn: ['link:db', 'name:app'] });
       await assert.rejects(write(store, { clock: earlyClock, dependsOn: ['link:db'] }), RACED);
       await assert.rejects(write(store, { clock: earlyClock, dependsOn: ['name:app'] }), RACED);
-      assert.deepEqual((await h.look(store, { since: earlyClock })).changed, ['scope:base']);
+      assert.deepEqual((await h.takeSnapshot(store, { since: earlyClock })).changed, ['scope:base']);
       const restored = { ...(await readClock(store)), incarnation: 'before a restore' };
       await assert.rejects(write(store, { clock: restored, dependsOn: ['link:db'] }), RACED);
     });
@@ -49,7 +49,7 @@ export function testClaims(create: h.CreateHarness): void {
       const earlyClock = await readClock(store);
       const { clock } = await write(store, { clock: earlyClock, claims: ['name:db'] });
       await store.stageImport('i1', [h.putMaster('m1')]);
-      const apply = (basisClock: Basis['clock']) => {
+      const apply = (basisClock: WriteBasis['clock']) => {
         const basis = { clock: basisClock, dependsOn: ['name:db'], claims: [CLAIM_ALL] };
         return store.applyImport('i1', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [], basis });
       };

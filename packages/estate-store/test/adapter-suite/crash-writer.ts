@@ -4,8 +4,8 @@ import * as h from './harness.ts';
 /** Each lane is a concurrent write loop with its own pillars, so that batches share commits. */
 export const LANES = [0, 1, 2] as const;
 
-export const leftOf = (lane: number) => ({ pid: `left${lane}`, pillarenv: `left${lane}` });
-export const rightOf = (lane: number) => ({ pid: `right${lane}`, pillarenv: `right${lane}` });
+export const getLeftCounter = (lane: number) => ({ pid: `left${lane}`, pillarenv: `left${lane}` });
+export const getRightCounter = (lane: number) => ({ pid: `right${lane}`, pillarenv: `right${lane}` });
 
 /** The pid of the pillar that a lane creates in step i. */
 export const stepPid = (lane: number, i: number) => `step-${lane}-${i}`;
@@ -14,7 +14,7 @@ export const stepEnv = (lane: number) => `steps${lane}`;
 /** Creates the pillars that the writer uses as counters. Call it before the writer starts. */
 export async function prepareLanes(store: EstateStore): Promise<void> {
   const mutations = LANES.flatMap((lane) => {
-    const [left, right] = [leftOf(lane), rightOf(lane)];
+    const [left, right] = [getLeftCounter(lane), getRightCounter(lane)];
     return [
       h.createPillar(left.pid, { ...left, value: 0n }),
       h.createPillar(right.pid, { ...right, value: 0n }),
@@ -33,13 +33,13 @@ export async function runSuiteWriter(store: EstateStore): Promise<never> {
 }
 
 async function runLane(store: EstateStore, lane: number): Promise<never> {
-  const left = await store.getPillar(leftOf(lane).pid);
+  const left = await store.getPillar(getLeftCounter(lane).pid);
   for (let i = Number(left?.value) + 1; ; i++) {
     const step = h.createPillar(stepPid(lane, i), { pillarenv: stepEnv(lane), value: BigInt(i) });
     const mutations = [
-      h.updatePillar(leftOf(lane).pid, BigInt(i)),
+      h.updatePillar(getLeftCounter(lane).pid, BigInt(i)),
       step,
-      h.updatePillar(rightOf(lane).pid, BigInt(i)),
+      h.updatePillar(getRightCounter(lane).pid, BigInt(i)),
     ];
     const { clock } = await store.write(h.batch(mutations, [h.event({ lane, i })]));
     process.stdout.write(`${lane} ${i} ${clock.tick}\n`);

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import type { Clock, EstateReader, EstateStore } from '@colonnade/estate-store';
 import { toPlain } from '@colonnade/value';
-import { LANES, leftOf, prepareLanes, rightOf, stepEnv, stepPid } from './crash-writer.ts';
+import { getLeftCounter, getRightCounter, LANES, prepareLanes, stepEnv, stepPid } from './crash-writer.ts';
 import * as h from './harness.ts';
 
 const KILLS = 6;
@@ -43,8 +43,12 @@ async function checkEstate(
   acked: ReadonlyMap<number, number>,
   since: Clock,
 ): Promise<void> {
-  const scopes = LANES.flatMap((lane) => [leftOf(lane).pillarenv, rightOf(lane).pillarenv, stepEnv(lane)]);
-  const snapshot = await h.look(store, { since, scopes });
+  const scopes = LANES.flatMap((lane) => [
+    getLeftCounter(lane).pillarenv,
+    getRightCounter(lane).pillarenv,
+    stepEnv(lane),
+  ]);
+  const snapshot = await h.takeSnapshot(store, { since, scopes });
   const outbox = await store.readOutbox(100_000);
   assert.deepEqual(
     outbox.map(({ tick }) => tick),
@@ -52,14 +56,14 @@ async function checkEstate(
   );
   assert.deepEqual(new Set(snapshot.changed), new Set(scopes.map((scope) => `scope:${scope}`)));
   for (const lane of LANES) {
-    const steps = Number(snapshot.scopes.get(leftOf(lane).pillarenv)?.[0]?.value);
+    const steps = Number(snapshot.scopes.get(getLeftCounter(lane).pillarenv)?.[0]?.value);
     const last = acked.get(lane) ?? 0;
     assert.ok(steps === last || steps === last + 1, `lane ${lane}: ${last} acknowledged, ${steps} there`);
-    assert.equal(snapshot.scopes.get(rightOf(lane).pillarenv)?.[0]?.value, BigInt(steps));
+    assert.equal(snapshot.scopes.get(getRightCounter(lane).pillarenv)?.[0]?.value, BigInt(steps));
     const numbers = Array.from({ length: steps }, (_, i) => i + 1);
     const pids = snapshot.scopes.get(stepEnv(lane))?.map(({ pid }) => pid);
     assert.deepEqual(pids?.toSorted(), numbers.map((i) => stepPid(lane, i)).sort());
-    for (const { pid } of [leftOf(lane), rightOf(lane)]) {
+    for (const { pid } of [getLeftCounter(lane), getRightCounter(lane)]) {
       const versions = await store.listVersions(pid);
       assert.deepEqual(
         versions.map(({ value }) => value),
@@ -81,7 +85,7 @@ export function testCrashes(create: h.CreateHarness): void {
     const since = await (async () => {
       await using store = await harness.openStore();
       await prepareLanes(store);
-      return (await h.look(store)).clock;
+      return (await h.takeSnapshot(store)).clock;
     })();
     for (let round = 0; round < KILLS; round++) {
       const count = 5 + Math.floor(Math.random() * 120);
@@ -89,7 +93,8 @@ export function testCrashes(create: h.CreateHarness): void {
       await using store = await harness.openStore();
       await checkEstate(store, acked, since);
       // An unacknowledged write may have been committed, so the next round starts from the stored value.
-      for (const lane of LANES) acked.set(lane, Number((await store.getPillar(leftOf(lane).pid))?.value));
+      for (const lane of LANES)
+        acked.set(lane, Number((await store.getPillar(getLeftCounter(lane).pid))?.value));
     }
   });
 
@@ -98,10 +103,10 @@ export function testCrashes(create: h.CreateHarness): void {
       await prepareLanes(store);
       await using reader = await harness.openReader();
       const acks = await killAfter(harness.spawnWriter(), 20);
-      const { clock } = await h.look(reader);
+      const { clock } = await h.takeSnapshot(reader);
       assert.ok(clock.tick >= Math.max(...acks.map(({ tick }) => tick)));
       assert.equal(await h.writeTick(store, h.createPillar('after')), clock.tick + 1);
-      assert.equal((await h.look(reader)).clock.tick, clock.tick + 1);
+      assert.equal((await h.takeSnapshot(reader)).clock.tick, clock.tick + 1);
     });
   });
 
@@ -129,8 +134,8 @@ async function assertFreshAndAtomic(
   step: number,
   tick: number,
 ): Promise<void> {
-  const [left, right] = [leftOf(lane), rightOf(lane)];
-  const snapshot = await h.look(reader, { scopes: [left.pillarenv, right.pillarenv, stepEnv(lane)] });
+  const [left, right] = [getLeftCounter(lane), getRightCounter(lane)];
+  const snapshot = await h.takeSnapshot(reader, { scopes: [left.pillarenv, right.pillarenv, stepEnv(lane)] });
   const [leftPillar, rightPillar] = [
     snapshot.scopes.get(left.pillarenv)?.[0],
     snapshot.scopes.get(right.pillarenv)?.[0],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type EstateStore, type Mutation, type Records, wholeRecord } from '@colonnade/estate-store';
+import { type EstateStore, type Mutation, type Records, requireAllFields } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import * as h from './harness.ts';
 
@@ -16,7 +16,7 @@ const identity = { kind: 'person', issuer: 'https://id.example', subject: 'ada' 
 const start = { seq: 0, atMs: 0 };
 
 /** One record of each kind with every field set, and none to its default. A new field must be added here to compile. */
-export const FULL: FullRecords = {
+export const FULL_RECORDS: FullRecords = {
   collections: {
     id: 'web',
     name: 'Web',
@@ -103,24 +103,24 @@ export const FULL: FullRecords = {
 /** Leaves out the protection, which would hold later changes. */
 export async function writeFullRecords(store: EstateStore): Promise<void> {
   const expect = 'absent';
-  const { byRule, ...minion } = FULL.minions;
-  const { rule, ...collection } = FULL.collections;
-  const { appliedCommit: commit, comparedTick, ...repository } = FULL.repositories;
+  const { byRule, ...minion } = FULL_RECORDS.minions;
+  const { rule, ...collection } = FULL_RECORDS.collections;
+  const { appliedCommit: commit, comparedTick, ...repository } = FULL_RECORDS.repositories;
   const root = (id: string) => ({ id, name: id, parentId: undefined, owner: 'ada' });
   const mutations: Mutation[] = [
     { kind: 'reviews.switch', isOn: true },
     { kind: 'collection.put', expect, record: root('top') },
     { kind: 'collection.put', expect, record: root('empty') },
     { kind: 'collection.put', expect, record: collection, rule },
-    { kind: 'master.put', expect, record: FULL.masters },
+    { kind: 'master.put', expect, record: FULL_RECORDS.masters },
     { kind: 'minion.put', expect, record: { ...minion, collections: ['top'] }, byRule },
-    { kind: 'inventory.put', expect, record: FULL.inventories },
-    { kind: 'template.put', expect, record: FULL.templates },
-    { kind: 'task.copy', record: FULL.tasks },
-    { kind: 'service.put', expect, record: FULL.services },
+    { kind: 'inventory.put', expect, record: FULL_RECORDS.inventories },
+    { kind: 'template.put', expect, record: FULL_RECORDS.templates },
+    { kind: 'task.copy', record: FULL_RECORDS.tasks },
+    { kind: 'service.put', expect, record: FULL_RECORDS.services },
     h.createPillar('port', { value: 80n }),
-    { kind: 'schema.put', expect, record: FULL.schemas },
-    { kind: 'token.put', expect, record: FULL.tokens },
+    { kind: 'schema.put', expect, record: FULL_RECORDS.schemas },
+    { kind: 'token.put', expect, record: FULL_RECORDS.tokens },
     { kind: 'repository.put', expect, record: repository },
   ];
   let tick = 0;
@@ -128,7 +128,7 @@ export async function writeFullRecords(store: EstateStore): Promise<void> {
   await h.writeTick(store, { kind: 'repository.applied', id: 'main', expect: tick, commit, comparedTick });
 }
 
-/** Reads the fields that `FULL` has. Those of a missing record are undefined. */
+/** Reads the fields that `FULL_RECORDS` has. Those of a missing record are undefined. */
 export async function readFullRecords(store: EstateStore): Promise<FullRecords> {
   const records: { [T in keyof FullRecords]: object | undefined } = {
     collections: await store.getCollection('web'),
@@ -138,13 +138,13 @@ export async function readFullRecords(store: EstateStore): Promise<FullRecords> 
     templates: await store.getTemplate('deploy'),
     tasks: await store.getTask('deploy-1'),
     services: await store.getService('shop'),
-    schemas: await store.getSchema(FULL.schemas.id),
+    schemas: await store.getSchema(FULL_RECORDS.schemas.id),
     tokens: (await store.listTokens()).find(({ id }) => id === 'token'),
     repositories: await store.getRepository('main'),
     protections: await store.getProtection('prod'),
   };
   const tables = Object.entries(records).map(([table, record = {}]) => {
-    const names = Object.keys(FULL[table as keyof FullRecords]);
+    const names = Object.keys(FULL_RECORDS[table as keyof FullRecords]);
     return [table, Object.fromEntries(names.map((name) => [name, Reflect.get(record, name)]))];
   });
   return Object.fromEntries(tables);
@@ -154,10 +154,13 @@ export function testFields(create: h.CreateHarness): void {
   test('keeps every field of every record, even when another part of it is rewritten', async () => {
     await h.withStore(create, async (store) => {
       await writeFullRecords(store);
-      assert.deepEqual({ ...(await readFullRecords(store)), protections: FULL.protections }, FULL);
-      const { rule, ...collection } = FULL.collections;
-      const { id, owner, owns, trusts } = FULL.repositories;
-      const { name, schema } = FULL.templates;
+      assert.deepEqual(
+        { ...(await readFullRecords(store)), protections: FULL_RECORDS.protections },
+        FULL_RECORDS,
+      );
+      const { rule, ...collection } = FULL_RECORDS.collections;
+      const { id, owner, owns, trusts } = FULL_RECORDS.repositories;
+      const { name, schema } = FULL_RECORDS.templates;
       const expect = undefined;
       const rewrites: Mutation[] = [
         { kind: 'collection.rule', id: 'web', expect, rule },
@@ -167,11 +170,15 @@ export function testFields(create: h.CreateHarness): void {
         { kind: 'repository.put', expect, record: { id, owner, owns, trusts } },
       ];
       for (const rewrite of rewrites) await h.writeTick(store, rewrite);
-      await h.writeTick(store, { kind: 'protection.put', expect: 'absent', record: FULL.protections });
-      assert.deepEqual(await readFullRecords(store), FULL);
+      await h.writeTick(store, {
+        kind: 'protection.put',
+        expect: 'absent',
+        record: FULL_RECORDS.protections,
+      });
+      assert.deepEqual(await readFullRecords(store), FULL_RECORDS);
     });
   });
 }
 
 // @ts-expect-error: this mentions every field but the optional `serve`.
-wholeRecord('master.put', { id: 'east', envs: [], tokenIds: [], onUnknownMinion: 'refuse' });
+requireAllFields('master.put', { id: 'east', envs: [], tokenIds: [], onUnknownMinion: 'refuse' });

@@ -262,7 +262,7 @@ export function testFleet(create: h.CreateHarness): void {
       assert.equal(await readLastUse(), h.NOW_MS + 5);
       await store.noteTokenUse('gone', h.NOW_MS);
       assert.equal((await store.listTokens()).length, 1);
-      const { clock } = await h.look(store);
+      const { clock } = await h.takeSnapshot(store);
       assert.deepEqual([clock.tick, (await store.getToken('t1'))?.tick], [tick, tick]);
     });
   });

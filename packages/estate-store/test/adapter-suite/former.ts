@@ -14,7 +14,7 @@ async function summarizeStates<T extends keyof RecordsWithHistory>(
   return states.map(({ record, end }) => [record.tick, end?.tick, record[field]]);
 }
 
-export function testFormer(create: h.CreateHarness): void {
+export function testRecordHistory(create: h.CreateHarness): void {
   test('keeps former memberships and their reasons across changes, rules, imports and a deletion', async () => {
     await h.withStore(create, async (store) => {
       const start = [h.putMaster('m'), h.putCollection('a'), h.putCollection('b')];

@@ -168,7 +168,7 @@ export function assertOneWins(outcomes: readonly PromiseSettledResult<unknown>[]
 }
 
 /** Reads a snapshot that contains only the requested parts. */
-export function look(
+export function takeSnapshot(
   reader: EstateReader,
   query: Partial<Parameters<EstateReader['snapshot']>[0]> = {},
 ): Promise<EstateSnapshot> {
@@ -188,7 +188,7 @@ export async function dump(store: EstateStore): Promise<unknown> {
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
   const pillars = await store.listPillars({ tgtTypes }, fullPage);
   return {
-    clock: (await look(store)).clock,
+    clock: (await takeSnapshot(store)).clock,
     pillars,
     versions: await Promise.all(pillars.rows.map(({ pid }) => store.listVersions(pid))),
     collections: await store.listCollections(),
@@ -200,7 +200,7 @@ export async function dump(store: EstateStore): Promise<unknown> {
 }
 
 /** A replacer for `JSON.stringify`, which cannot serialize a bigint. */
-export function showBigint(_key: string, value: unknown): unknown {
+export function bigintReplacer(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 

@@ -23,8 +23,8 @@ const requireUnchanged = (since: number, pillarenv = 'base') =>
 const summarizeVersions = (versions: readonly PillarVersion[]) =>
   versions.map(({ tick, op, name, pillarenv, value }) => [tick, op, name, pillarenv, value]);
 const readChangedKeys = async (store: EstateStore, tick: number) => {
-  const { incarnation } = (await h.look(store)).clock;
-  const { changed } = await h.look(store, { since: { incarnation, tick } });
+  const { incarnation } = (await h.takeSnapshot(store)).clock;
+  const { changed } = await h.takeSnapshot(store, { since: { incarnation, tick } });
   return changed === 'all' ? 'all' : [...changed].sort();
 };
 /** Written in tick 1: master m1 with minions a and b, and m2 with none. */
@@ -113,7 +113,7 @@ export function testHistory(create: h.CreateHarness): void {
       assert.equal(await store.getMinion('m1', 'a'), undefined);
       assert.equal((await store.getMinion('m2', 'a'))?.tick, 3);
       const scopes = [from.pillarenv, to.pillarenv];
-      const snapshot = await h.look(store, { scopes });
+      const snapshot = await h.takeSnapshot(store, { scopes });
       assert.deepEqual(
         scopes.map((scope) => snapshot.scopes.get(scope)?.map(({ pid }) => pid)),
         [[], ['p1', 'p2']],
@@ -232,7 +232,7 @@ export function testHistory(create: h.CreateHarness): void {
       const pidsSince = await Promise.all([2, 3, 4].map((tick) => store.listScopePids('base', tick)));
       assert.deepEqual(pidsSince, [['p1', 'p2'], ['p2'], []]);
       const { clock, historyFloor, marks } = await store.readScopePage('base', { ...page, pids: ['p2'] });
-      assert.deepEqual([clock, historyFloor.tick], [(await h.look(store)).clock, 0]);
+      assert.deepEqual([clock, historyFloor.tick], [(await h.takeSnapshot(store)).clock, 0]);
       assert.deepEqual(marks[1], {
         pid: 'p2',
         tick: 4,
@@ -267,7 +267,7 @@ export function testHistory(create: h.CreateHarness): void {
       assert.deepEqual(await readPage('p1', 9, ['p1', 'p2']), [p2, undefined]);
       assert.deepEqual(await readPage(undefined, 9, ['p1'], 1), [['p1@2 create', 'p1@42 update'], undefined]);
       const page = await store.readScopePage('base', { pids: undefined, at: 20, after: undefined, limit: 9 });
-      assert.deepEqual([page.clock, page.historyFloor.tick], [(await h.look(store)).clock, 0]);
+      assert.deepEqual([page.clock, page.historyFloor.tick], [(await h.takeSnapshot(store)).clock, 0]);
       const findChangeAfter = async (ms: number, pids?: string[]) =>
         (await store.findScopeChange('base', { pids, afterMs: h.NOW_MS + ms })).tick;
       assert.deepEqual(

@@ -41,11 +41,11 @@ async function readAll<K extends keyof ViewRows>(view: EstateView, table: K): Pr
   return rows;
 }
 
-export function testImportsOfTasks(create: h.CreateHarness): void {
+export function testTaskImports(create: h.CreateHarness): void {
   test('imports templates, inventories and tasks in any state, and a view shows them', async () => {
     await h.withStore(create, async (store, harness) => {
       await using reader = await harness.openReader();
-      const { clock: since } = await h.look(reader);
+      const { clock: since } = await h.takeSnapshot(reader);
       const expiresAtMs = h.NOW_MS + 60_000;
       const tick = await apply(
         store,
@@ -88,7 +88,11 @@ export function testImportsOfTasks(create: h.CreateHarness): void {
           ['web2', FACTS, false],
         ],
       );
-      const snapshot = await h.look(reader, { since, scopes: ['task:k1', 'task:k2'], tasks: ['k1', 'k2'] });
+      const snapshot = await h.takeSnapshot(reader, {
+        since,
+        scopes: ['task:k1', 'task:k2'],
+        tasks: ['k1', 'k2'],
+      });
       for (const key of ['task:k1', 'scope:task:k1', 'task:k2'] as const)
         assert.ok(snapshot.changed.includes(key));
       assert.deepEqual(

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, EstateView, ImportChange, ViewRows } from '@colonnade/estate-store';
-import { canonicalText, parseValue } from '@colonnade/value';
+import { parseValue, stringifyCanonical } from '@colonnade/value';
 import * as h from './harness.ts';
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
@@ -25,7 +25,7 @@ async function readAll<K extends keyof ViewRows>(view: EstateView, table: K): Pr
 
 async function readValueText(store: EstateStore, pid: string): Promise<string | undefined> {
   const pillar = await store.getPillar(pid);
-  return pillar && canonicalText(pillar.value);
+  return pillar && stringifyCanonical(pillar.value);
 }
 
 export function testImports(create: h.CreateHarness): void {
@@ -70,12 +70,12 @@ export function testImports(create: h.CreateHarness): void {
       );
       assert.deepEqual(await h.dump(store), before);
       await using reader = await harness.openReader();
-      const { clock: since } = await h.look(reader);
+      const { clock: since } = await h.takeSnapshot(reader);
       const events = [h.event({ n: 1n }), h.event({ n: 2n })];
       const { clock } = await store.applyImport('i', { changes: 7, by: 'bob', atMs: h.NOW_MS, events });
       assert.equal(clock.tick, since.tick + 1);
       const scopes = ['base', minion.pillarenv, collection.pillarenv];
-      const snapshot = await h.look(reader, { since, scopes, minions: [{ master: 'm1', id: 'w1' }] });
+      const snapshot = await h.takeSnapshot(reader, { since, scopes, minions: [{ master: 'm1', id: 'w1' }] });
       assert.deepEqual(snapshot.clock, clock);
       assert.deepEqual([...snapshot.changed].sort(), [
         ...['collections', 'master:m1', 'minion:m1/w1'],
@@ -135,11 +135,11 @@ export function testImports(create: h.CreateHarness): void {
       const changes = texts.map((text, i) => h.createPillar(`p${i}`, { value: parseValue(text) }));
       await apply(store, 'i', asChanges(...changes));
       for (const [i, text] of texts.entries()) {
-        const canonical = canonicalText(parseValue(text));
+        const canonical = stringifyCanonical(parseValue(text));
         assert.equal(await readValueText(store, `p${i}`), canonical);
         const newValue = parseValue(`[${text}]`);
         await apply(store, `again-${i}`, asChanges(h.updatePillar(`p${i}`, newValue)));
-        assert.equal(await readValueText(store, `p${i}`), canonicalText(newValue));
+        assert.equal(await readValueText(store, `p${i}`), stringifyCanonical(newValue));
       }
     });
   });
@@ -207,7 +207,7 @@ export function testImports(create: h.CreateHarness): void {
         'conflict',
       );
       await apply(store, 'left', asChanges(h.createPillar('l0-0')));
-      assert.equal((await h.look(store, { scopes: ['base'] })).scopes.get('base')?.length, 1);
+      assert.equal((await h.takeSnapshot(store, { scopes: ['base'] })).scopes.get('base')?.length, 1);
     });
   });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyPage } from '@colonnade/contracts';
-import { type EstateStore, readHosts } from '@colonnade/estate-store';
+import { type EstateStore, parseMasterHosts } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 /** The last two IDs sort differently by bytes than by UTF-16 code units. */
@@ -19,7 +19,7 @@ async function prepare(store: EstateStore) {
     h.putMaster('m2'),
     ...minions.map(({ master, id }) => h.putMinion(master, id)),
   );
-  const { clock } = await h.look(store);
+  const { clock } = await h.takeSnapshot(store);
   await store.noteMinions({ clock, nowMs: 1, status: { master: 'm2', host: 'x', keys: buildKeyPage(IDS) } });
   const report = async (host: string, keys: KeyPage, nowMs = h.NOW_MS) => {
     await store.noteMinions({ clock, nowMs, status: { master: 'm1', host, keys } });
@@ -52,7 +52,7 @@ export function testMinionKeys(create: h.CreateHarness): void {
         );
       assert.equal(await store.findNthMinion('m1', { above: 'a' }, 2), 'ｚ');
       assert.equal(await store.findNthMinion('m1', { above: 'a' }, 4), undefined);
-      assert.deepEqual((await h.look(store)).clock, clock);
+      assert.deepEqual((await h.takeSnapshot(store)).clock, clock);
     });
   });
 
@@ -93,7 +93,7 @@ export function testMinionKeys(create: h.CreateHarness): void {
       assert.deepEqual(await report('x', buildKeyPage(['a'])), ['b']);
 
       for (let i = 0; i < 33; i++) await report(`host-${i}`, buildKeyPage(['a']));
-      assert.equal(readHosts((await store.getMasterReports(incarnation, ['m1']))[0]).hosts.length, 32);
+      assert.equal(parseMasterHosts((await store.getMasterReports(incarnation, ['m1']))[0]).hosts.length, 32);
     });
   });
 }

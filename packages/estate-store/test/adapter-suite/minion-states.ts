@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MinionOutcome, MinionVerdict } from '@colonnade/contracts';
-import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
+import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 const NOW_MS = h.NOW_MS;
@@ -31,8 +31,8 @@ const compiledEvidence = (
 /** Registers `WEB`. `note` stores some evidence, and returns the minion's state. */
 async function prepare(store: EstateStore) {
   await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'web'));
-  const { clock } = await h.look(store);
-  const recordEvidence = async (evidence: Partial<MinionNotes>) => {
+  const { clock } = await h.takeSnapshot(store);
+  const recordEvidence = async (evidence: Partial<MinionEvidence>) => {
     await store.noteMinions({ clock, nowMs: NOW_MS + 100, ...evidence });
     return (await store.getMinionStates(clock.incarnation, [WEB]))[0]?.state;
   };
@@ -66,7 +66,7 @@ export function testMinionStates(create: h.CreateHarness): void {
         await recordEvidence({ outcomes: [servedOutcome(101, 8)], nowMs: NOW_MS + 101 }),
         'current',
       );
-      assert.deepEqual((await h.look(store)).clock, clock);
+      assert.deepEqual((await h.takeSnapshot(store)).clock, clock);
     });
   });
 

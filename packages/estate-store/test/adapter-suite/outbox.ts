@@ -62,7 +62,7 @@ export function testOutbox(create: h.CreateHarness): void {
       assert.deepEqual(await readPositions(store), ['2.1', '3.0', '3.1']);
       await store.dropOutbox({ tick: 9, index: 9 }, lease);
       assert.deepEqual(await readPositions(store), []);
-      assert.equal((await h.look(store)).clock.tick, 3, 'the relay does not move the clock');
+      assert.equal((await h.takeSnapshot(store)).clock.tick, 3, 'the relay does not move the clock');
     });
   });
 

@@ -36,7 +36,7 @@ export function testPurging(create: h.CreateHarness): void {
         [true, tick],
       );
       assert.deepEqual(await listValues(store, 'p2'), [fromPlain({ of: 'p2' })]);
-      assert.ok(!JSON.stringify(await h.dump(store), h.showBigint).includes(EXPOSED));
+      assert.ok(!JSON.stringify(await h.dump(store), h.bigintReplacer).includes(EXPOSED));
     });
   });
 
@@ -65,7 +65,7 @@ export function testPurging(create: h.CreateHarness): void {
       await h.writeTick(store, h.createPillar('p1', { value: EXPOSED }), h.createPillar('p2', { value: 1n }));
       await h.writeTick(store, h.updatePillar('p2', 2n));
       await h.writeTick(store, h.deletePillar('p1'));
-      const { tick } = await h.look(store).then(({ clock }) => clock);
+      const { tick } = await h.takeSnapshot(store).then(({ clock }) => clock);
       assert.equal(await h.writeTick(store, purge('p1'), purge('p2')), tick + 1);
       assert.deepEqual(await listValues(store, 'p1'), ['-', '-']);
       assert.deepEqual(await listValues(store, 'p2'), ['-', 2n]);

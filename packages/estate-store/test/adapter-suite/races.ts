@@ -21,7 +21,7 @@ export function testRaces(create: h.CreateHarness): void {
         tick += 1;
       }
       assert.equal((await store.listVersions('p1')).length, ROUNDS + 1);
-      assert.equal((await h.look(store)).clock.tick, tick);
+      assert.equal((await h.takeSnapshot(store)).clock.tick, tick);
     });
   });
 
@@ -39,7 +39,7 @@ export function testRaces(create: h.CreateHarness): void {
         assert.equal(pillar?.pid, `${winner === 0 ? 'a' : 'b'}${round}`);
       }
       assert.equal((await store.readOutbox(1000)).length, ROUNDS);
-      assert.equal((await h.look(store)).clock.tick, ROUNDS);
+      assert.equal((await h.takeSnapshot(store)).clock.tick, ROUNDS);
     });
   });
 

@@ -109,7 +109,7 @@ export function testRefusals(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await seedEstate(store);
       const before = await h.dump(store);
-      const { clock } = await h.look(store);
+      const { clock } = await h.takeSnapshot(store);
       for (const [code, label, mutation] of REFUSALS) {
         const idempotency = {
           scope: 's',
@@ -123,7 +123,7 @@ export function testRefusals(create: h.CreateHarness): void {
         assert.deepEqual(await h.dump(store), before, label);
         assert.equal(await store.findIdempotent('s'), undefined, label);
       }
-      assert.deepEqual((await h.look(store, { since: clock })).changed, []);
+      assert.deepEqual((await h.takeSnapshot(store, { since: clock })).changed, []);
       assert.equal(await h.writeTick(store, h.createPillar('p9')), clock.tick + 1);
     });
   });
@@ -143,7 +143,7 @@ export function testRefusals(create: h.CreateHarness): void {
         const refused = store.write(h.batch([h.createPillar('p1', { value: value as Value })]));
         await h.assertRefused(refused, 'value_invalid', String(value));
       }
-      assert.equal((await h.look(store)).clock.tick, 0);
+      assert.equal((await h.takeSnapshot(store)).clock.tick, 0);
     });
   });
 

@@ -23,12 +23,12 @@ export function testReopening(create: h.CreateHarness): void {
   test('a reader can be opened before the estate exists, and works once it does', async () => {
     await using harness = await create();
     await using reader = await harness.openReader();
-    await h.assertRefused(h.look(reader), 'unavailable');
+    await h.assertRefused(h.takeSnapshot(reader), 'unavailable');
     await h.assertRefused(reader.listMasters(), 'unavailable');
     await h.assertRefused(reader.ping(), 'unavailable');
     await using store = await harness.openStore();
     const tick = await h.writeTick(store, h.createPillar('p1'));
-    assert.equal((await h.look(reader)).clock.tick, tick);
+    assert.equal((await h.takeSnapshot(reader)).clock.tick, tick);
   });
 
   test('a reader works without a writer', async () => {
@@ -37,11 +37,12 @@ export function testReopening(create: h.CreateHarness): void {
     const tick = await (async () => {
       await using store = await harness.openStore();
       const tick = await h.writeTick(store, h.createPillar('p1'));
-      assert.equal((await h.look(earlyReader)).clock.tick, tick);
+      assert.equal((await h.takeSnapshot(earlyReader)).clock.tick, tick);
       return tick;
     })();
     await using lateReader = await harness.openReader();
-    for (const reader of [earlyReader, lateReader]) assert.equal((await h.look(reader)).clock.tick, tick);
+    for (const reader of [earlyReader, lateReader])
+      assert.equal((await h.takeSnapshot(reader)).clock.tick, tick);
   });
 
   test('closing the store finishes pending writes, and later calls are unavailable', async () => {
@@ -55,6 +56,6 @@ export function testReopening(create: h.CreateHarness): void {
     await h.assertRefused(store.ping(), 'unavailable');
     await store[Symbol.asyncDispose]();
     await using reader = await harness.openReader();
-    assert.equal((await h.look(reader)).clock.tick, 50);
+    assert.equal((await h.takeSnapshot(reader)).clock.tick, 50);
   });
 }

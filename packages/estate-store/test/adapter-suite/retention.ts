@@ -35,7 +35,7 @@ export function testRetention(create: h.CreateHarness): void {
     await h.withStore(create, async (store) => {
       await writeDailyVersions(store, 'p1', 6);
       await writeDailyVersions(store, 'p2', 2);
-      const before = await h.look(store);
+      const before = await h.takeSnapshot(store);
       assert.equal(await trimAll(store, {}), 0);
       assert.equal(await trimAll(store, { keep: 4 }), 2);
       assert.deepEqual(await listValues(store, 'p1'), [2, 3, 4, 5]);
@@ -44,7 +44,7 @@ export function testRetention(create: h.CreateHarness): void {
       assert.deepEqual(await listValues(store, 'p2'), [1], 'what is now stays, however old');
       assert.equal(await trimAll(store, { keep: 1, beforeMs: dayToMs(99) }), 2);
       assert.deepEqual(await listValues(store, 'p1'), [5]);
-      assert.deepEqual([(await store.getPillar('p1'))?.value, await h.look(store)], [5n, before]);
+      assert.deepEqual([(await store.getPillar('p1'))?.value, await h.takeSnapshot(store)], [5n, before]);
       assert.equal(
         (await store.readScopePage('base', { pids: [], at: 0, after: undefined, limit: 1 })).historyFloor
           .tick,

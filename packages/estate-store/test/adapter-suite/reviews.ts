@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { collectionEnv, schemaIdOf } from '@colonnade/contracts';
-import type { Clearance, Mutation, RepositoryDraft } from '@colonnade/estate-store';
+import { collectionEnv, formatSchemaId } from '@colonnade/contracts';
+import type { Mutation, ProtectionClearance, RepositoryDraft } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root' }], trusts: [] };
@@ -11,7 +11,7 @@ export function testReviews(create: h.CreateHarness): void {
   test('a schema requires reviews, marks its scope as changed, has a history, and is deleted with its collection', async () => {
     await h.withStore(create, async (store) => {
       const put = (collectionId: string | undefined, expect: number | 'absent', document = 'true') => {
-        const id = schemaIdOf({ collectionId, name: 'a' });
+        const id = formatSchemaId({ collectionId, name: 'a' });
         return {
           kind: 'schema.put',
           expect,
@@ -19,9 +19,9 @@ export function testReviews(create: h.CreateHarness): void {
         } as const;
       };
       const writeAndListChanges = async (mutation: Mutation) => {
-        const { clock: since } = await h.look(store);
+        const { clock: since } = await h.takeSnapshot(store);
         await h.writeTick(store, mutation);
-        return [...(await h.look(store, { since })).changed].sort();
+        return [...(await h.takeSnapshot(store, { since })).changed].sort();
       };
       await h.assertRefused(store.write(h.batch([put(undefined, 'absent')])), 'conflict', 'without reviews');
       await h.writeTick(store, switchReviews(true), h.putCollection('web'));
@@ -82,7 +82,7 @@ export function testReviews(create: h.CreateHarness): void {
       const tick = await h.writeTick(store, { kind: 'protection.put', expect: 'absent', record });
       assert.deepEqual(await store.listProtections(), [{ ...record, createdTick: tick, tick }]);
       const passes = [{ id: 'prod', tick }];
-      const write = (mutation: Mutation, clearance: Clearance = {}) =>
+      const write = (mutation: Mutation, clearance: ProtectionClearance = {}) =>
         store.write({ ...h.batch([mutation]), clearance });
       const collectionMove = { ...h.putCollection('linux', { parentId: 'prod' }), expect: undefined };
       const envChange = { ...h.putMaster('m1', { envs: ['dev'] }), expect: undefined };

@@ -30,17 +30,17 @@ const STEPS: readonly (readonly [readonly ChangeKey[], readonly Mutation[]])[] =
 const sortKeys = (keys: readonly ChangeKey[] | 'all') => (keys === 'all' ? keys : [...keys].sort());
 
 async function readChangesSince(store: EstateStore, since: Clock | undefined) {
-  return sortKeys((await h.look(store, { since })).changed);
+  return sortKeys((await h.takeSnapshot(store, { since })).changed);
 }
 
 export function testSnapshots(create: h.CreateHarness): void {
   test('reports exactly what changed, for every kind of write and since every earlier clock', async () => {
     await h.withStore(create, async (store) => {
-      const clocks = [(await h.look(store)).clock];
+      const clocks = [(await h.takeSnapshot(store)).clock];
       for (const [keys, mutations] of STEPS) {
         await h.writeTick(store, ...mutations);
         assert.deepEqual(await readChangesSince(store, clocks.at(-1)), sortKeys(keys), JSON.stringify(keys));
-        clocks.push((await h.look(store)).clock);
+        clocks.push((await h.takeSnapshot(store)).clock);
       }
       for (const [index, since] of clocks.entries()) {
         const keys = new Set(STEPS.slice(index).flatMap(([changed]) => changed));
@@ -52,7 +52,7 @@ export function testSnapshots(create: h.CreateHarness): void {
   test('reports everything as changed for a missing, foreign or future clock', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1'));
-      const { clock } = await h.look(store);
+      const { clock } = await h.takeSnapshot(store);
       assert.deepEqual(await readChangesSince(store, clock), []);
       assert.equal(await readChangesSince(store, undefined), 'all');
       assert.equal(await readChangesSince(store, { ...clock, incarnation: 'other' }), 'all');
@@ -66,7 +66,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     };
     const test = async (store: EstateStore, harness: h.EstateHarness) => {
       await write(store);
-      const { clock } = await h.look(store);
+      const { clock } = await h.takeSnapshot(store);
       const since = (tick: number) => readChangesSince(store, { ...clock, tick });
       assert.deepEqual(await since(7), ['scope:e10', 'scope:e8', 'scope:e9']);
       for (const tick of [6, 1, 0]) assert.equal(await since(tick), 'all');
@@ -99,7 +99,7 @@ export function testSnapshots(create: h.CreateHarness): void {
         { master: 'm1', id: 'nope' },
       ];
       const query = { scopes: ['base', 'nope'], collections: true, masters: ['m1', 'nope'], minions };
-      const snapshot = await h.look(reader, query);
+      const snapshot = await h.takeSnapshot(reader, query);
       assert.deepEqual(snapshot.scopes.get('base'), [
         await store.getPillar('p1'),
         await store.getPillar('p2'),
@@ -120,7 +120,7 @@ export function testSnapshots(create: h.CreateHarness): void {
           ['m1/nope', undefined],
         ],
       );
-      assert.equal((await h.look(reader)).collections, undefined);
+      assert.equal((await h.takeSnapshot(reader)).collections, undefined);
       assert.deepEqual(await reader.listMasters(), await store.listMasters());
       assert.equal((await reader.listMasters()).length, 1);
       await reader.ping();
@@ -134,7 +134,7 @@ export function testSnapshots(create: h.CreateHarness): void {
       await h.writeTick(store, h.createPillar('p1'));
       for (let i = 0; i < 100; i++) {
         const tick = await h.writeTick(store, h.updatePillar('p1', BigInt(i)));
-        const snapshot = await h.look(reader, { scopes: ['base'] });
+        const snapshot = await h.takeSnapshot(reader, { scopes: ['base'] });
         assert.equal(snapshot.clock.tick, tick);
         assert.equal(snapshot.scopes.get('base')?.[0]?.value, BigInt(i));
       }
@@ -145,8 +145,8 @@ export function testSnapshots(create: h.CreateHarness): void {
     await h.withStore(create, async (store, harness) => {
       await using reader = await harness.openReader();
       await h.writeTick(store, h.createPillar('p1'));
-      const { clock: since, scopes } = await h.look(reader, { scopes: ['base'] });
-      const readBase = () => h.look(reader, { since, scopes: ['base'] });
+      const { clock: since, scopes } = await h.takeSnapshot(reader, { scopes: ['base'] });
+      const readBase = () => h.takeSnapshot(reader, { since, scopes: ['base'] });
       for (const idleSnapshot of [await readBase(), await readBase()])
         assert.deepEqual(
           [idleSnapshot.clock, idleSnapshot.changed, idleSnapshot.scopes],
@@ -171,7 +171,10 @@ export function testSnapshots(create: h.CreateHarness): void {
         isWriting = false;
       });
       while (isWriting) {
-        const { clock, scopes, collections } = await h.look(reader, { scopes: ['base'], collections: true });
+        const { clock, scopes, collections } = await h.takeSnapshot(reader, {
+          scopes: ['base'],
+          collections: true,
+        });
         const ticks = [scopes.get('base')?.[0]?.tick, collections?.[0]?.tick];
         assert.deepEqual(ticks, [clock.tick, clock.tick]);
         // Yield, because a synchronous reader would otherwise starve the writes.
@@ -186,10 +189,10 @@ export function testSnapshots(create: h.CreateHarness): void {
     const before = await (async () => {
       await using store = await harness.openStore();
       await h.writeTick(store, h.createPillar('p1'));
-      return (await h.look(store)).clock;
+      return (await h.takeSnapshot(store)).clock;
     })();
     await using restored = await harness.openStore({ newIncarnation: true });
-    const { clock, changed } = await h.look(restored, { since: before });
+    const { clock, changed } = await h.takeSnapshot(restored, { since: before });
     assert.notEqual(clock.incarnation, before.incarnation);
     assert.ok(clock.tick > before.tick + 1_000_000, 'far beyond what may have been written after the backup');
     assert.equal(changed, 'all');

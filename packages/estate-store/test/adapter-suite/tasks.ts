@@ -76,7 +76,7 @@ export function testTasks(create: h.CreateHarness): void {
   test('a task is created with its pillars in one tick, then runs, ends and is deleted', async () => {
     await withFleet(create, async (store, harness) => {
       await using reader = await harness.openReader();
-      const { clock } = await h.look(reader);
+      const { clock } = await h.takeSnapshot(reader);
       const draft = h.createTask('k1', { collections: ['c1'], expiresAtMs: h.NOW_MS + 60_000 });
       const tick = await h.writeTick(store, draft, taskPillar('p1', 'k1'), templatePillar('p2', 't1'));
       const expectedTask = {
@@ -94,7 +94,11 @@ export function testTasks(create: h.CreateHarness): void {
         tick,
       };
       assert.deepEqual(await store.getTask('k1'), expectedTask);
-      const snapshot = await h.look(reader, { since: clock, scopes: ['task:k1'], tasks: ['k1', 'k2'] });
+      const snapshot = await h.takeSnapshot(reader, {
+        since: clock,
+        scopes: ['task:k1'],
+        tasks: ['k1', 'k2'],
+      });
       assert.deepEqual([...snapshot.tasks], [
         ['k1', expectedTask],
         ['k2', undefined],
@@ -108,7 +112,7 @@ export function testTasks(create: h.CreateHarness): void {
       await store.write(h.batch([setState('k1', 'failed')], [], { by: 'bob', atMs: h.NOW_MS + 9 }));
       const ended = await store.getTask('k1');
       assert.deepEqual([ended?.state, ended?.endedAtMs, ended?.updatedBy], ['failed', h.NOW_MS + 9, 'bob']);
-      assert.deepEqual((await h.look(reader, { since: snapshot.clock })).changed, ['task:k1']);
+      assert.deepEqual((await h.takeSnapshot(reader, { since: snapshot.clock })).changed, ['task:k1']);
 
       await h.assertRefused(store.write(h.batch([deleteTask('k1')])), 'conflict', 'has pillars');
       await h.writeTick(store, h.deletePillar('p1'), deleteTask('k1'));
@@ -174,7 +178,11 @@ export function testTasks(create: h.CreateHarness): void {
         ['not_found', dropTemplate('nope')],
       ] as const;
       for (const [code, mutation] of refusals) {
-        await h.assertRefused(store.write(h.batch([mutation])), code, JSON.stringify(mutation, h.showBigint));
+        await h.assertRefused(
+          store.write(h.batch([mutation])),
+          code,
+          JSON.stringify(mutation, h.bigintReplacer),
+        );
       }
       assert.deepEqual(await dumpTasks(store), before);
     });

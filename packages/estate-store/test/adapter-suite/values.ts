@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { orderedText, parseValue, type Value } from '@colonnade/value';
+import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
 import * as h from './harness.ts';
 
 /** Written as JSON text, so that the number types are visible. */
@@ -56,7 +56,7 @@ export function testValues(create: h.CreateHarness): void {
       await using reopened = await harness.openStore();
       await using reader = await harness.openReader();
       const outbox = await reopened.readOutbox(100);
-      const { scopes } = await h.look(reader, { scopes: values.map((_, i) => pid(i)) });
+      const { scopes } = await h.takeSnapshot(reader, { scopes: values.map((_, i) => pid(i)) });
       for (const [i, value] of values.entries()) {
         const storedCopies = [
           (await reopened.getPillar(pid(i)))?.value,
@@ -67,7 +67,7 @@ export function testValues(create: h.CreateHarness): void {
         ];
         for (const actual of storedCopies) {
           assert.deepStrictEqual(actual, value);
-          assert.equal(orderedText(actual as Value), orderedText(value));
+          assert.equal(stringifyOrdered(actual as Value), stringifyOrdered(value));
         }
       }
     });

@@ -158,7 +158,7 @@ function token(id: string, overrides: Partial<Put<'token.put'>['record']>): Muta
   return { kind: 'token.put', expect: 'absent', record: { ...record, ...unset, ...overrides } };
 }
 
-export async function fill(store: EstateStore): Promise<void> {
+export async function seedEstate(store: EstateStore): Promise<void> {
   let atMs = AT_MS;
   const write = async (mutations: readonly Mutation[], overrides = {}) => {
     atMs += 1000;
@@ -218,7 +218,7 @@ function buildTaskCopy(id: string): Put<'task.copy'>['record'] {
 /**
  * Dumps everything that the store exposes except the incarnation, so that the reads of two releases can be compared.
  */
-export async function dump(store: EstateStore): Promise<string> {
+export async function dumpEstate(store: EstateStore): Promise<string> {
   const page = { after: undefined, limit: 500 };
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
   const pillars = (await store.listPillars({ tgtTypes }, page)).rows;

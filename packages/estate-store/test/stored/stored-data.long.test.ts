@@ -5,16 +5,16 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { openMongoStore, openSqliteReader, openSqliteStore } from '@colonnade/estate-store';
-import { canonicalText, parseValue } from '@colonnade/value';
+import { parseValue, stringifyCanonical } from '@colonnade/value';
 import { BSON, type Db, type Document, MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo } from '../../../../test/support/mongo.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { ADDITIONS } from '../../src/sqlite/schema.ts';
-import { dump, fill } from './fill.ts';
+import { SCHEMA_ADDITIONS } from '../../src/sqlite/schema.ts';
+import { dumpEstate, seedEstate } from './fill.ts';
 
 /**
- * Commit 6d49384 wrote `estate.sqlite.gz` and `estate.mongo.json` with `fill`, and produced `estate.txt` from both with
- * `dump`. Reading them today must give the same result. Today's writes must also match row for row, which shows that
+ * Commit 6d49384 wrote `estate.sqlite.gz` and `estate.mongo.json` with `seedEstate`, and produced `estate.txt` from both with
+ * `dumpEstate`. Reading them today must give the same result. Today's writes must also match row for row, which shows that
  * the old commit can read them.
  */
 const fixture = (name: string) => readFile(path.join(import.meta.dirname, name));
@@ -34,12 +34,12 @@ test('a file from the first release reads the same as it did then, and a new fil
   }
   {
     await using store = await openSqliteStore({ path: fixturePath });
-    assert.equal(await dump(store), expected);
+    assert.equal(await dumpEstate(store), expected);
   }
   {
     await using store = await openSqliteStore({ path: freshPath });
-    await fill(store);
-    assert.equal(await dump(store), expected);
+    await seedEstate(store);
+    assert.equal(await dumpEstate(store), expected);
   }
   for (const [table, rows] of Object.entries(before))
     assert.deepEqual(readRows(freshPath)[table], rows, table);
@@ -62,7 +62,7 @@ function readRows(file: string): Record<string, string[]> {
 }
 
 function withoutAdditions(sql: string): string {
-  const columns = Object.values(ADDITIONS).flatMap(
+  const columns = Object.values(SCHEMA_ADDITIONS).flatMap(
     (addition) => / ADD COLUMN ([^;]+)/u.exec(addition)?.[1] ?? [],
   );
   return columns.reduce((rest, column) => rest.replace(`, ${column}`, ''), sql);
@@ -91,12 +91,12 @@ test('a MongoDB database from the first release reads the same, and new document
   }
   {
     await using store = await open(from);
-    assert.equal(await dump(store), expected);
+    assert.equal(await dumpEstate(store), expected);
   }
   {
     await using store = await open(to);
-    await fill(store);
-    assert.equal(await dump(store), expected);
+    await seedEstate(store);
+    assert.equal(await dumpEstate(store), expected);
   }
   assert.deepEqual(
     await readDocuments(client.db(to), Object.keys(fixtureDocuments)),
@@ -122,7 +122,7 @@ function serializeDocuments(documentsByName: Documents): Record<string, string[]
         if (typeof document._id === 'object') delete document._id;
         const fields = Object.entries({ ...document, ...(keys && { keys: keys.sort() }) });
         const text = BSON.EJSON.stringify(Object.fromEntries(fields), { relaxed: false });
-        return canonicalText(parseValue(text, { maxDepth: 512 }));
+        return stringifyCanonical(parseValue(text, { maxDepth: 512 }));
       });
       return [name, name === 'colonnade_writers' ? [] : texts.sort()];
     }),

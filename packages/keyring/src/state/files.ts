@@ -42,7 +42,7 @@ export function listStateDir(dir: string): string[] {
   try {
     return readdirSync(dir).filter((name) => !name.startsWith('.'));
   } catch (error) {
-    throw stateFault(error);
+    throw toStateError(error);
   }
 }
 
@@ -98,7 +98,7 @@ export async function createStateFile<S extends z.ZodType>(
     await link(temp, file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw stateFault(error);
+    throw toStateError(error);
   } finally {
     await rm(temp, { force: true });
   }
@@ -115,7 +115,7 @@ export async function replaceStateFile<S extends z.ZodType>(
   try {
     await replaceFile(file, bytes, { mode: 0o600, draft: createTempPath(path.dirname(file)) });
   } catch (error) {
-    throw stateFault(error);
+    throw toStateError(error);
   } finally {
     bytes.fill(0);
   }
@@ -128,13 +128,13 @@ export async function removeStateFile(file: string): Promise<boolean> {
     await unlink(file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw stateFault(error);
+    throw toStateError(error);
   }
   await syncFolder(path.dirname(file));
   return true;
 }
 
-export function stateFault(error: unknown): ColonnadeError {
+export function toStateError(error: unknown): ColonnadeError {
   if (error instanceof ColonnadeError) return error;
   return new ColonnadeError('unavailable', 'the state folder of crypto-kms cannot be read or written', {
     cause: error,
@@ -152,7 +152,7 @@ async function readPrivateFile(file: string, maxBytes: number): Promise<Buffer |
     return await handle.readFile();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw stateFault(error);
+    throw toStateError(error);
   }
 }
 
@@ -169,7 +169,7 @@ async function writeTemp(dir: string, bytes: Uint8Array): Promise<string> {
     return temp;
   } catch (error) {
     await rm(temp, { force: true });
-    throw stateFault(error);
+    throw toStateError(error);
   } finally {
     bytes.fill(0);
   }

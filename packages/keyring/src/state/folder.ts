@@ -8,12 +8,12 @@ import {
   readStateFile,
   removeStateFile,
   replaceStateFile,
-  stateFault,
+  toStateError,
 } from './files.ts';
-import type { State } from './state.ts';
+import type { KmsState } from './state.ts';
 
 /** Stores the state under `dir`, one file per entry. The file system settles races between processes. */
-export function folderState(dir: string): State {
+export function createFolderState(dir: string): KmsState {
   const locate = (name: string) => path.join(dir, name);
   const stat = (name: string) => statSync(locate(name), { throwIfNoEntry: false });
   return {
@@ -34,7 +34,7 @@ export function folderState(dir: string): State {
         statSync(path.dirname(locate(name)));
         return false;
       } catch (error) {
-        throw stateFault(error);
+        throw toStateError(error);
       }
     },
     async add(name, amount) {
@@ -43,7 +43,7 @@ export function folderState(dir: string): State {
         await handle.write(Buffer.alloc(amount, '.'));
         await handle.datasync();
       } catch (error) {
-        throw stateFault(error);
+        throw toStateError(error);
       }
     },
   };

@@ -6,18 +6,18 @@ import { ColonnadeError, KMS_STATE_STREAM, PILLARS_KEY } from '@colonnade/contra
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { openVersionFiles } from '../versions.ts';
 import { openStateDir } from './files.ts';
-import { folderState } from './folder.ts';
-import { openReplica, type ReplicaOptions, readCopy } from './replica.ts';
+import { createFolderState } from './folder.ts';
+import { openReplica, type ReplicaOptions, readStreamCopy } from './replica.ts';
 import {
-  type Entries,
-  firstSnapshot,
-  nextSnapshot,
+  createInitialSnapshot,
+  createNextSnapshot,
   openSnapshot,
-  type Snapshot,
+  type StateEntries,
+  type StateSnapshot,
   sealSnapshot,
   withNewKey,
 } from './snapshot.ts';
-import { openSnapshotStream, type SnapshotStream, snapshotIn } from './snapshot-stream.ts';
+import { decodeSnapshot, openSnapshotStream, type SnapshotStream } from './snapshot-stream.ts';
 
 /**
  * Moves a folder's state into the stream, using the folder's copy of the stream if it has one and its files otherwise.
@@ -40,7 +40,7 @@ export async function moveToStream(
   const stream = openSnapshotStream(options.bus);
   const message = await stream.read();
   const existing =
-    message === undefined || flags.replace ? undefined : openSnapshot(snapshotIn(message), options);
+    message === undefined || flags.replace ? undefined : openSnapshot(decodeSnapshot(message), options);
   if (existing === undefined || (existing.isMovedOut && !flags.isNew)) await swapOrThrow(stream, snapshot);
   else if (!isDeepStrictEqual(existing.entries, snapshot.entries)) {
     throw createConflictError(
@@ -61,41 +61,41 @@ export async function moveToStream(
 export async function moveToFolder(options: ReplicaOptions, target: string): Promise<number> {
   if (existsSync(target)) throw createConflictError(`${target} already exists: choose a new folder`);
   const stream = openSnapshotStream(options.bus);
-  const snapshot = openSnapshot(snapshotIn(await stream.read()), options);
+  const snapshot = openSnapshot(decodeSnapshot(await stream.read()), options);
   const tempDir = await mkdtemp(`${target}.partial-`);
   for (const [name, text] of snapshot.entries) {
     const file = path.join(tempDir, name);
     openStateDir(path.dirname(file));
     await writeFile(file, text, { mode: 0o600, flush: true });
   }
-  await swapOrThrow(stream, nextSnapshot(snapshot, { isMovedOut: true }));
+  await swapOrThrow(stream, createNextSnapshot(snapshot, { isMovedOut: true }));
   await rename(tempDir, target);
   await syncFolder(path.dirname(target));
   return snapshot.entries.size;
 }
 
-async function readFolderSnapshot(options: ReplicaOptions): Promise<Snapshot> {
+async function readFolderSnapshot(options: ReplicaOptions): Promise<StateSnapshot> {
   const { dir, root } = options;
-  const copy = await readCopy(dir);
+  const copy = await readStreamCopy(dir);
   if (copy !== undefined) return openSnapshot(copy, options);
   // Detect a wrong root key before anything is encrypted with it.
   await openVersionFiles({
     ...options,
-    state: folderState(dir),
+    state: createFolderState(dir),
     dir: `keyring/${PILLARS_KEY}`,
     name: PILLARS_KEY,
   }).refresh();
-  const entries: Entries = new Map();
+  const entries: StateEntries = new Map();
   for (const dirent of await readdir(dir, { recursive: true, withFileTypes: true })) {
     const file = path.join(dirent.parentPath, dirent.name);
     const name = path.relative(dir, file);
     if (!dirent.isFile() || dirent.name.startsWith('.') || name.startsWith('used-grants/')) continue;
     entries.set(name, await readFile(file, 'utf8'));
   }
-  return firstSnapshot(root, entries);
+  return createInitialSnapshot(root, entries);
 }
 
-async function swapOrThrow(stream: SnapshotStream, snapshot: Snapshot): Promise<void> {
+async function swapOrThrow(stream: SnapshotStream, snapshot: StateSnapshot): Promise<void> {
   if (await stream.swap(sealSnapshot(snapshot))) return;
   throw createConflictError(
     `the stream ${KMS_STATE_STREAM} changed during the move: stop every crypto-kms, then run this again`,

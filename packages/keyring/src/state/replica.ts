@@ -3,39 +3,39 @@ import type { BucketEntry } from '@colonnade/bus';
 import { ColonnadeError, KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
 import { readStateFile, replaceStateFile } from './files.ts';
 import {
-  descends,
-  keysOf,
-  nextSnapshot,
+  createNextSnapshot,
+  isSameOrDescendant,
+  listSnapshotKeys,
   openSnapshot,
   type RootKeys,
-  type Snapshot,
+  type StateSnapshot,
   sealSnapshot,
   zSealedSnapshot,
 } from './snapshot.ts';
-import { openSnapshotStream, type StateBus, snapshotIn } from './snapshot-stream.ts';
+import { decodeSnapshot, openSnapshotStream, type StateBus } from './snapshot-stream.ts';
 
 /** Holds the newest snapshot that a process has seen. It serves as a backup, and reveals a rollback of the stream. */
-export const COPY_FILE = 'stream-copy.json';
+export const STREAM_COPY_FILE = 'stream-copy.json';
 const CHANGE_TIMEOUT_MS = 10_000;
 
 export type ReplicaOptions = RootKeys & { bus: StateBus; dir: string };
 
 /** One process's view of the state in the stream. */
 export type Replica = {
-  snapshot(): Snapshot;
+  snapshot(): StateSnapshot;
   /**
    * Reads the newest snapshot and stores the changes that `decide` returns for it. If another process writes first,
    * `decide` runs again. Calls must not overlap. The changes may have been stored even if this throws.
    */
-  update(decide: (newest: Snapshot) => Partial<Snapshot> | undefined): Promise<void>;
+  update(decide: (newest: StateSnapshot) => Partial<StateSnapshot> | undefined): Promise<void>;
 };
 
 /**
  * Reads a folder's local copy of the stream.
  * @throws ColonnadeError `misconfigured`
  */
-export function readCopy(dir: string) {
-  return readStateFile(path.join(dir, COPY_FILE), zSealedSnapshot, LIMITS.natsPayloadBytes);
+export function readStreamCopy(dir: string) {
+  return readStateFile(path.join(dir, STREAM_COPY_FILE), zSealedSnapshot, LIMITS.natsPayloadBytes);
 }
 
 /**
@@ -43,16 +43,16 @@ export function readCopy(dir: string) {
  */
 export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   const stream = openSnapshotStream(options.bus);
-  const file = path.join(options.dir, COPY_FILE);
-  const copy = await readCopy(options.dir);
-  let snapshot = openSnapshot(snapshotIn(await stream.read()), options);
+  const file = path.join(options.dir, STREAM_COPY_FILE);
+  const copy = await readStreamCopy(options.dir);
+  let snapshot = openSnapshot(decodeSnapshot(await stream.read()), options);
   // The copy may still be encrypted with the previous root key.
-  if (copy !== undefined) snapshot = openSnapshot(copy, options, keysOf(snapshot));
+  if (copy !== undefined) snapshot = openSnapshot(copy, options, listSnapshotKeys(snapshot));
   let accepted: BucketEntry | undefined;
   const refresh = async (): Promise<void> => {
     const message = await stream.read();
     if (message !== undefined && message === accepted) return;
-    const sealed = snapshotIn(message);
+    const sealed = decodeSnapshot(message);
     const newest = openSnapshot(sealed, options, [snapshot.key]);
     assertNoRollback(newest, snapshot, file);
     await replaceStateFile(file, zSealedSnapshot, sealed);
@@ -66,10 +66,10 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
       for (const deadlineMs = performance.now() + CHANGE_TIMEOUT_MS; performance.now() < deadlineMs; ) {
         const changes = decide(snapshot);
         if (changes === undefined) return;
-        const next = nextSnapshot(snapshot, changes);
+        const next = createNextSnapshot(snapshot, changes);
         await stream.swap(sealSnapshot(next));
         await refresh();
-        const isStored = descends(snapshot, next);
+        const isStored = isSameOrDescendant(snapshot, next);
         if (isStored) return;
         if (isStored === undefined) break;
       }
@@ -81,12 +81,12 @@ export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   };
 }
 
-function assertNoRollback(newest: Snapshot, previous: Snapshot, file: string): void {
+function assertNoRollback(newest: StateSnapshot, previous: StateSnapshot, file: string): void {
   const refuse = (reason: string) =>
     new ColonnadeError('misconfigured', `the stream ${KMS_STATE_STREAM} ${reason}`);
   if (newest.isMovedOut)
     throw refuse('was moved to a folder: set KMS_STATE=folder, and KMS_STATE_DIR to that folder');
-  if (descends(newest, previous) !== false) return;
+  if (isSameOrDescendant(newest, previous) !== false) return;
   throw refuse(
     `was rolled back or replaced: its snapshot ${newest.number} does not follow snapshot ${previous.number} in ${file}. ` +
       'Restore the stream with `node scripts/kms-state.ts to-stream --replace`. If the stream is correct, move that file aside',

@@ -66,7 +66,7 @@ export function openSnapshotStream(bus: StateBus): SnapshotStream {
  * Decodes the snapshot in a message.
  * @throws ColonnadeError `misconfigured` if there is no message
  */
-export function snapshotIn(message: BucketEntry | undefined): SealedSnapshot {
+export function decodeSnapshot(message: BucketEntry | undefined): SealedSnapshot {
   if (message !== undefined)
     return decodeEntry(`the message in ${KMS_STATE_STREAM}`, zSealedSnapshot, message.payload);
   const fix = 'fill it with `node scripts/kms-state.ts to-stream`, or with `new` in a new installation';

@@ -20,10 +20,10 @@ export type SealedSnapshot = z.output<typeof zSealedSnapshot>;
 
 export type RootKeys = { root: RootKey; oldRoot?: RootKey | undefined };
 /** Maps each entry's name to its content. */
-export type Entries = Map<string, string>;
+export type StateEntries = Map<string, string>;
 
 /** The whole state of crypto-kms at one moment. */
-export type Snapshot = {
+export type StateSnapshot = {
   /** The snapshot key. It stays the same from one snapshot to the next, until `withNewKey` replaces it. */
   key: KeyObject;
   /** Previous keys in base64, kept to decrypt the local copy of a host that has been offline. */
@@ -43,48 +43,48 @@ export type Snapshot = {
 };
 
 /** Creates an initial snapshot with a new key. */
-export function firstSnapshot(root: RootKey, entries: Snapshot['entries']): Snapshot {
-  return nextSnapshot(
+export function createInitialSnapshot(root: RootKey, entries: StateSnapshot['entries']): StateSnapshot {
+  return createNextSnapshot(
     { ...generateSnapshotKey(root), number: 0, lineage: [], isMovedOut: false, entries },
     {},
   );
 }
 
 /** Creates the successor of `previous` by applying these changes. */
-export function nextSnapshot(previous: Snapshot, changes: Partial<Snapshot>): Snapshot {
+export function createNextSnapshot(previous: StateSnapshot, changes: Partial<StateSnapshot>): StateSnapshot {
   const lineage = [randomBytes(9).toString('base64'), ...previous.lineage].slice(0, LINEAGE_LENGTH);
   return { ...previous, ...changes, number: previous.number + 1, lineage };
 }
 
 /** Returns the changes that give the next snapshot a fresh key, which only `root` has ever encrypted. */
-export function withNewKey(root: RootKey, previous: Snapshot): Partial<Snapshot> {
-  const formerKeys = keysOf(previous).map((key) => key.export().toString('base64'));
+export function withNewKey(root: RootKey, previous: StateSnapshot): Partial<StateSnapshot> {
+  const formerKeys = listSnapshotKeys(previous).map((key) => key.export().toString('base64'));
   return { ...generateSnapshotKey(root), formerKeys, isKeyExposed: false };
 }
 
 /** Returns a snapshot's current key, followed by its previous ones. */
-export function keysOf({ key, formerKeys = [] }: Snapshot): KeyObject[] {
+export function listSnapshotKeys({ key, formerKeys = [] }: StateSnapshot): KeyObject[] {
   return [key, ...formerKeys.map((text) => createSecretKey(text, 'base64'))];
 }
 
-function generateSnapshotKey(root: RootKey): Pick<Snapshot, 'key' | 'sealedKey'> {
+function generateSnapshotKey(root: RootKey): Pick<StateSnapshot, 'key' | 'sealedKey'> {
   const key = createSecretKey(randomBytes(KEY_BYTES));
   return { key, sealedKey: sealStateKey(root, key) };
 }
 
 /** Whether `later` is `earlier` or descends from it. Returns undefined if they are too far apart to tell. */
-export function descends(later: Snapshot, earlier: Snapshot): boolean | undefined {
-  if (!keysOf(later).some((key) => key.equals(earlier.key))) return false;
+export function isSameOrDescendant(later: StateSnapshot, earlier: StateSnapshot): boolean | undefined {
+  if (!listSnapshotKeys(later).some((key) => key.equals(earlier.key))) return false;
   const distance = later.number - earlier.number;
   return distance >= LINEAGE_LENGTH ? undefined : later.lineage[distance] === earlier.lineage[0];
 }
 
-export function sealStateKey(root: RootKey, key: KeyObject): Snapshot['sealedKey'] {
+export function sealStateKey(root: RootKey, key: KeyObject): StateSnapshot['sealedKey'] {
   return sealKey(root, KEY_CONTEXT, key.export());
 }
 
 /** Compresses and encrypts a snapshot. @throws ColonnadeError `too_large` */
-export function sealSnapshot({ key, sealedKey, entries, ...rest }: Snapshot): SealedSnapshot {
+export function sealSnapshot({ key, sealedKey, entries, ...rest }: StateSnapshot): SealedSnapshot {
   const content = deflateSync(JSON.stringify({ ...rest, entries: [...entries] }), { level: 1 });
   if (content.length > LIMITS.kmsStateBytes) {
     const reason = `the state of crypto-kms would be over ${LIMITS.kmsStateBytes} bytes`;
@@ -104,7 +104,7 @@ export function openSnapshot(
   sealed: SealedSnapshot,
   { root, oldRoot }: RootKeys,
   knownKeys: readonly KeyObject[] = [],
-): Snapshot {
+): StateSnapshot {
   const matchingRoot = [root, oldRoot].find((candidate) => candidate?.id === sealed.key.root);
   for (const key of matchingRoot === undefined ? knownKeys : []) {
     const snapshot = decryptSnapshot(key, sealed);
@@ -122,7 +122,7 @@ export function openSnapshot(
 }
 
 /** Returns undefined if the key is wrong or the snapshot was modified. */
-function decryptSnapshot(key: KeyObject, sealed: SealedSnapshot): Snapshot | undefined {
+function decryptSnapshot(key: KeyObject, sealed: SealedSnapshot): StateSnapshot | undefined {
   try {
     const nonce = Buffer.from(sealed.nonce_b64, 'base64');
     const content = decrypt(key, nonce, buildAad(sealed.key), Buffer.from(sealed.ct_b64, 'base64'));
@@ -133,6 +133,6 @@ function decryptSnapshot(key: KeyObject, sealed: SealedSnapshot): Snapshot | und
   }
 }
 
-function buildAad({ root, nonce_b64, ct_b64 }: Snapshot['sealedKey']): string {
+function buildAad({ root, nonce_b64, ct_b64 }: StateSnapshot['sealedKey']): string {
   return [FORMAT, root, nonce_b64, ct_b64].join(':');
 }

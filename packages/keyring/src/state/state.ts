@@ -6,7 +6,7 @@ import type { z } from 'zod';
  * folder or a stream. Every method can throw a ColonnadeError. `misconfigured` means that an entry is corrupt, and any
  * other code is worth retrying.
  */
-export type State = {
+export type KmsState = {
   /** Prepares a group of entries, such as `readers`. */
   open(group: string): void;
   /** Makes every change that any process has already completed visible to later reads. */
@@ -40,8 +40,8 @@ export type State = {
 };
 
 /** Reads an entry, creating it if needed. Processes that race to create it all get the same content. */
-export async function readOrCreate<S extends z.ZodType>(
-  state: State,
+export async function readOrCreateEntry<S extends z.ZodType>(
+  state: KmsState,
   name: string,
   schema: S,
   buildContent: () => Promise<z.output<S>> | z.output<S>,
@@ -60,8 +60,8 @@ export async function readOrCreate<S extends z.ZodType>(
 /** Entries are removed in batches, because a stream writes only one snapshot per batch. */
 const REMOVAL_BATCH_SIZE = 200;
 
-export async function removeExpired<S extends z.ZodType>(
-  state: State,
+export async function removeExpiredEntries<S extends z.ZodType>(
+  state: KmsState,
   group: string,
   schema: S,
   hasExpired: (content: z.output<S>) => boolean,

@@ -4,20 +4,26 @@ import { encode, KMS_STATE_STREAM } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { decodeEntry } from './files.ts';
 import { openReplica, type Replica, type ReplicaOptions } from './replica.ts';
-import { type Entries, type RootKeys, type Snapshot, sealStateKey, withNewKey } from './snapshot.ts';
-import type { State } from './state.ts';
+import {
+  type RootKeys,
+  type StateEntries,
+  type StateSnapshot,
+  sealStateKey,
+  withNewKey,
+} from './snapshot.ts';
+import type { KmsState } from './state.ts';
 
 /** `has` answers from a view that is at most this old, and `settle` waits a little longer. */
 const LEASE_MS = 500;
 
 /** Modifies the entries, and returns whether anything changed. */
-type Edit = (entries: Entries) => boolean;
+type Edit = (entries: StateEntries) => boolean;
 
 /**
  * Stores the state in the KMS_STATE stream. Opening it also advances any root key change that is in progress.
  * @throws ColonnadeError like `openReplica`
  */
-export async function openStreamState(options: ReplicaOptions): Promise<State> {
+export async function openStreamState(options: ReplicaOptions): Promise<KmsState> {
   const replica = await openReplica(options);
   await replica.update((newest) => advanceRootKeyChange(newest, options));
   const { submit, ageMs } = createEditBatcher(replica);
@@ -54,7 +60,10 @@ export async function openStreamState(options: ReplicaOptions): Promise<State> {
  * snapshot key to stay the same. The snapshot key is therefore replaced by the first process that starts without the
  * old root key.
  */
-function advanceRootKeyChange(newest: Snapshot, { root, oldRoot }: RootKeys): Partial<Snapshot> | undefined {
+function advanceRootKeyChange(
+  newest: StateSnapshot,
+  { root, oldRoot }: RootKeys,
+): Partial<StateSnapshot> | undefined {
   if (oldRoot === undefined || oldRoot.id === root.id)
     return newest.isKeyExposed ? withNewKey(root, newest) : undefined;
   if (newest.sealedKey.root !== oldRoot.id) return undefined;
@@ -96,7 +105,7 @@ function createEditBatcher(replica: Replica) {
   };
 }
 
-function put(entries: Entries, name: string, text: string): boolean {
+function put(entries: StateEntries, name: string, text: string): boolean {
   const isChanged = entries.get(name) !== text;
   entries.set(name, text);
   return isChanged;

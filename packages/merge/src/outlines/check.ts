@@ -4,48 +4,56 @@ import {
   hasEncMarker,
   hasNestedEncMarker,
   LIMITS,
-  MERGE_OPTIONS,
+  MERGE_OPTIONS_PILLAR,
   type PillarContext,
   type Recipe,
   zRecipe,
 } from '@colonnade/contracts';
-import { kindOf } from '@colonnade/policies/kinds';
+import { getDefinitionKind } from '@colonnade/policies/kinds';
 import { type Value, ValueError } from '@colonnade/value';
-import { checkOutline, type FoundMarker, parseText, recipeOf, showPath } from '@colonnade/value/outline';
-import type { Facts } from './resolve.ts';
+import {
+  checkOutline,
+  describeFieldPath,
+  type FoundMarker,
+  getRecipe,
+  parseTextTemplate,
+} from '@colonnade/value/outline';
+import type { MinionFacts } from './resolve.ts';
 
 /**
  * Checks that a client's outline is well formed.
  * @throws ColonnadeError `value_invalid`
  */
-export function checkSent(outline: Value): void {
+export function assertValidOutline(outline: Value): void {
   try {
     checkOutline(outline, LIMITS.valueDepth);
   } catch (error) {
-    throw error instanceof ValueError ? invalidOutline(error.message) : error;
+    throw error instanceof ValueError ? createOutlineError(error.message) : error;
   }
   if (hasEncMarker(outline) || hasNestedEncMarker(outline))
-    throw invalidOutline('the key "$enc" marks a sealed value, and is not allowed in an outline');
+    throw createOutlineError('the key "$enc" marks a sealed value, and is not allowed in an outline');
 }
 
 /** @throws ColonnadeError `value_invalid` */
 export function readRecipe(foundMarker: Pick<FoundMarker, 'path' | 'marker'>): Recipe {
   try {
-    const recipe = decodeTree(zRecipe, recipeOf(foundMarker.marker));
-    fillFacts(recipe, { minion: 'm', host: 'h', master: 'm' });
+    const recipe = decodeTree(zRecipe, getRecipe(foundMarker.marker));
+    fillRecipeFacts(recipe, { minion: 'm', host: 'h', master: 'm' });
     return recipe;
   } catch (error) {
-    throw error instanceof ColonnadeError ? invalidMarker(foundMarker, `!generate: ${error.message}`) : error;
+    throw error instanceof ColonnadeError
+      ? createMarkerError(foundMarker, `!generate: ${error.message}`)
+      : error;
   }
 }
 
 /** @throws ColonnadeError `unprocessable` for pillars that must have a literal value */
-export function requireOutlinePlace({ tgtType, name }: Pick<PillarContext, 'tgtType' | 'name'>): void {
+export function assertOutlineAllowed({ tgtType, name }: Pick<PillarContext, 'tgtType' | 'name'>): void {
   const isTaskPillar = tgtType === 'task' || tgtType === 'task_tpl';
-  const kind = kindOf(name);
+  const kind = getDefinitionKind(name);
   const subject = isTaskPillar
     ? 'a pillar of a task or template'
-    : name === MERGE_OPTIONS
+    : name === MERGE_OPTIONS_PILLAR
       ? name
       : kind && `a ${kind}`;
   if (subject === undefined) return;
@@ -57,16 +65,16 @@ export function requireOutlinePlace({ tgtType, name }: Pick<PillarContext, 'tgtT
  * Substitutes the minion's facts into a certificate recipe's names.
  * @throws ColonnadeError `value_invalid`
  */
-export function fillFacts(recipe: Recipe, facts: Facts | undefined): Recipe {
+export function fillRecipeFacts(recipe: Recipe, facts: MinionFacts | undefined): Recipe {
   if (recipe.type !== 'certificate' || recipe.names === undefined) return recipe;
   const refuse = (reason: string) => new ColonnadeError('value_invalid', `names: ${reason}`);
   const fill = (name: string) =>
-    parseText(name).map((piece) => {
+    parseTextTemplate(name).map((piece) => {
       if (typeof piece === 'string') return piece;
       if (facts === undefined) throw refuse('facts can be used only with "per: minion"');
       const [fact = '', ...extraKeys] = piece.keys;
       if (piece.name === 'colonnade' && extraKeys.length === 0 && Object.hasOwn(facts, fact))
-        return facts[fact as keyof Facts];
+        return facts[fact as keyof MinionFacts];
       throw refuse('only colonnade:minion, colonnade:host and colonnade:master can be filled in');
     });
   try {
@@ -78,10 +86,10 @@ export function fillFacts(recipe: Recipe, facts: Facts | undefined): Recipe {
   }
 }
 
-export function invalidMarker({ path }: Pick<FoundMarker, 'path'>, reason: string): ColonnadeError {
-  return invalidOutline(`${showPath(path)}: ${reason}`);
+export function createMarkerError({ path }: Pick<FoundMarker, 'path'>, reason: string): ColonnadeError {
+  return createOutlineError(`${describeFieldPath(path)}: ${reason}`);
 }
 
-export function invalidOutline(reason: string): ColonnadeError {
+export function createOutlineError(reason: string): ColonnadeError {
   return new ColonnadeError('value_invalid', `outline: ${reason}`, { field: 'outline' });
 }

@@ -1,8 +1,8 @@
 import type { Value } from '@colonnade/value';
-import { contentOf, isScalarTag, tagOf } from '@colonnade/value/outline';
+import { getMarkerContent, getMarkerTag, isScalarTag } from '@colonnade/value/outline';
 
 /** The facts that the resolver needs about part of an outline before copying it. */
-export type Measure = {
+export type OutlineMeasure = {
   /** The approximate length of the JSON. */
   bytes: number;
   depth: number;
@@ -12,24 +12,24 @@ export type Measure = {
   isTagged: boolean;
 };
 
-const SCALAR: Measure = { bytes: 8, depth: 0, isLiteral: true, isTagged: false };
-const UNRESOLVED: Measure = { ...SCALAR, isLiteral: false };
+const SCALAR: OutlineMeasure = { bytes: 8, depth: 0, isLiteral: true, isTagged: false };
+const UNRESOLVED: OutlineMeasure = { ...SCALAR, isLiteral: false };
 
 /** Stored values are immutable, so each list and mapping is measured only once. */
-const measureCache = new WeakMap<object, Measure>();
+const measureCache = new WeakMap<object, OutlineMeasure>();
 
-export function measure(value: Value): Measure {
+export function measureOutline(value: Value): OutlineMeasure {
   if (typeof value === 'string')
     return { bytes: Buffer.byteLength(value) + 2, depth: 0, isLiteral: true, isTagged: false };
   if (typeof value !== 'object' || value === null) return SCALAR;
-  const tag = tagOf(value);
+  const tag = getMarkerTag(value);
   if (tag !== undefined && !Array.isArray(value))
-    return isScalarTag(tag) ? { ...measure(contentOf(value)), isTagged: true } : UNRESOLVED;
+    return isScalarTag(tag) ? { ...measureOutline(getMarkerContent(value)), isTagged: true } : UNRESOLVED;
   let result = measureCache.get(value);
   if (result === undefined) {
     result = measureContainer(
       Array.isArray(value) ? [] : Object.keys(value),
-      Object.values(value).map(measure),
+      Object.values(value).map(measureOutline),
     );
     measureCache.set(value, result);
   }
@@ -37,7 +37,10 @@ export function measure(value: Value): Measure {
 }
 
 /** Measures a list or mapping from its keys and the measures of its members. */
-export function measureContainer(keys: readonly string[], members: readonly Measure[]): Measure {
+export function measureContainer(
+  keys: readonly string[],
+  members: readonly OutlineMeasure[],
+): OutlineMeasure {
   const total = { bytes: 2, depth: 1, isLiteral: true, isTagged: false };
   for (const key of keys) {
     total.bytes += key.length + 3;

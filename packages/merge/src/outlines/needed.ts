@@ -3,23 +3,23 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import type { LayeredKey } from '../layers.ts';
 
 /** Whether any layer of a name has an outline. Names without one bypass the resolver. */
-export function isOutlined({ layers }: LayeredKey): boolean {
+export function hasOutlineLayer({ layers }: LayeredKey): boolean {
   return layers.some(({ isSecret, value }) => isSecret && hasOutline(value));
 }
 
 /** A name is hidden if any of its contributing layers is hidden. */
-export function isHidden({ layers }: LayeredKey): boolean {
+export function isHiddenKey({ layers }: LayeredKey): boolean {
   return layers.some(({ isSecret, value }) => isSecret && readOutline(value)?.hidden === true);
 }
 
 /** Whether crypto-kms must decrypt a record. An outline without secret fields needs no key. */
-export function holdsSecrets({ isSecret, value }: Pick<PillarRecord, 'isSecret' | 'value'>): boolean {
+export function needsDecryption({ isSecret, value }: Pick<PillarRecord, 'isSecret' | 'value'>): boolean {
   return isSecret && readOutline(value)?.sealed.length !== 0;
 }
 
 /** Drops the hidden names that no delivered name refers to, directly or indirectly. */
-export function neededKeys(keys: readonly LayeredKey[]): readonly LayeredKey[] {
-  const unneeded = new Map(keys.filter(isHidden).map((key) => [key.name, key]));
+export function selectNeededKeys(keys: readonly LayeredKey[]): readonly LayeredKey[] {
+  const unneeded = new Map(keys.filter(isHiddenKey).map((key) => [key.name, key]));
   if (unneeded.size === 0) return keys;
   const needed = keys.filter((key) => unneeded.get(key.name) !== key);
   // The loop also visits the entries that are appended along the way.

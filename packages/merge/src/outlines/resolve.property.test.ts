@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MERGE_STRATEGIES, type MergeStrategy } from '@colonnade/contracts';
-import { canonicalText, type Value } from '@colonnade/value';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { stringifyCanonical, type Value } from '@colonnade/value';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { deliver, FIELD_IDS, type Layer, type Names } from '../../test/outlines.ts';
+import { deliver, FIELD_IDS, type LayersByName, type TestLayer } from '../../test/outlines.ts';
 
 /** An independent resolver that follows the manual's rules literally, with no size limits, caching or shared code. */
 
@@ -25,12 +25,12 @@ function merge(below: Value | undefined, above: Value, strategy: MergeStrategy):
   const items = [...below, ...above];
   if (strategy === 'deep_append') return items;
   return items.filter(
-    (item, i) => items.findIndex((other) => canonicalText(other) === canonicalText(item)) === i,
+    (item, i) => items.findIndex((other) => stringifyCanonical(other) === stringifyCanonical(item)) === i,
   );
 }
 
 /** A resolved value in which each secret part is wrapped as `{secret: …}`. */
-const holdsSecret = (value: Value) => canonicalText(value).includes('"secret":');
+const holdsSecret = (value: Value) => stringifyCanonical(value).includes('"secret":');
 const unwrap = (value: Value): Value => {
   if (Array.isArray(value)) return value.map(unwrap);
   if (!isMap(value)) return value;
@@ -38,7 +38,7 @@ const unwrap = (value: Value): Value => {
   return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, unwrap(member)]));
 };
 
-function deliverNaively(names: Names): Mapping {
+function deliverNaively(names: LayersByName): Mapping {
   const getEffectiveLayers = (name: string) => {
     const { strategy = 'whole', layers = [] } = names[name] ?? {};
     return strategy === 'whole' ? layers.slice(-1) : layers;
@@ -104,7 +104,7 @@ const createTreeArbitrary = (leaf: fc.Arbitrary<Value>): fc.Arbitrary<Value> => 
   );
   return fc.record({ x: member, y: member }, { requiredKeys: ['x'] });
 };
-const layer = fc.oneof<fc.WeightedArbitrary<Layer>[]>(
+const layer = fc.oneof<fc.WeightedArbitrary<TestLayer>[]>(
   { weight: 3, arbitrary: createTreeArbitrary(scalar).map((plain) => ({ plain })) },
   { weight: 1, arbitrary: createTreeArbitrary(scalar).map((whole) => ({ whole })) },
   {
@@ -122,7 +122,7 @@ const name = fc.record({
 
 function getOutcome(run: () => Mapping, isRefusal: (error: unknown) => boolean): string {
   try {
-    return canonicalText(run());
+    return stringifyCanonical(run());
   } catch (error) {
     if (isRefusal(error)) return 'refused';
     throw error;
@@ -148,10 +148,10 @@ test('agrees with a reference resolver on overrides, deep merges, cycles and hid
       // secret hides them.
       const blind = getOutcome(() => deliver(names, 'blind'), isInvalid);
       assert.doesNotMatch(blind, /secret 0/u);
-      if (expected !== 'refused' || !canonicalText(names as never).includes('"whole":'))
+      if (expected !== 'refused' || !stringifyCanonical(names as never).includes('"whole":'))
         assert.equal(blind === 'refused', expected === 'refused');
     }),
-    { numRuns: generatedCases(50_000, 3000) },
+    { numRuns: getCaseCount(50_000, 3000) },
   );
   assert.ok(counts.refused > 100 && counts.resolved > 100, JSON.stringify(counts));
 });

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { asOutlineYaml, orderedText, readTyped, type Value } from '@colonnade/value';
-import { deliver, type Layer, type Names } from '../../test/outlines.ts';
+import { asOutlineYaml, parseUserInput, stringifyOrdered, type Value } from '@colonnade/value';
+import { deliver, type LayersByName, type TestLayer } from '../../test/outlines.ts';
 
-const outline = (yaml: string, hidden = false): Layer => ({
-  outline: readTyped(yaml, asOutlineYaml).value,
+const outline = (yaml: string, hidden = false): TestLayer => ({
+  outline: parseUserInput(yaml, asOutlineYaml).value,
   hidden,
 });
-const toNames = (layers: Record<string, Layer>): Names =>
+const toNames = (layers: Record<string, TestLayer>): LayersByName =>
   Object.fromEntries(Object.entries(layers).map(([name, layer]) => [name, { layers: [layer] }]));
-const deliverAsJson = (layers: Record<string, Layer>, name: string, mode?: 'blind') =>
-  orderedText(deliver(toNames(layers), mode)[name] ?? null);
+const deliverAsJson = (layers: Record<string, TestLayer>, name: string, mode?: 'blind') =>
+  stringifyOrdered(deliver(toNames(layers), mode)[name] ?? null);
 
 test('resolves facts and siblings, preserves types, and does not rescan resolved text', () => {
   const app = outline(
@@ -19,7 +19,7 @@ test('resolves facts and siblings, preserves types, and does not rescan resolved
   );
   const db = { plain: { port: 5432n, note: `\${db:port}`, '!key': 1n } };
   assert.equal(deliverAsJson({ app, db }, 'app'), `{"port":5432,"node":"web-1@m1:5432 \${db:port} \${x}"}`);
-  assert.equal(deliverAsJson({ app: outline('!ref db'), db }, 'app'), orderedText(db.plain));
+  assert.equal(deliverAsJson({ app: outline('!ref db'), db }, 'app'), stringifyOrdered(db.plain));
 });
 
 test('a value with numeric keys or bytes keeps its markers, even through a reference', () => {
@@ -71,7 +71,7 @@ test('the stamp of a reference into a whole secret follows the references in its
   const stamp = (host: string) => {
     const layers = [{ whole: { key: 'k' } }, outline(`url: !secret-text '\${db:key}@\${host}'`, true)];
     const rest = toNames({ host: { plain: host }, app: outline('!secret-ref db:url') });
-    return orderedText(deliver({ ...rest, db: { strategy: 'deep', layers } }, 'blind').app ?? null);
+    return stringifyOrdered(deliver({ ...rest, db: { strategy: 'deep', layers } }, 'blind').app ?? null);
   };
   assert.equal(stamp('x'), stamp('x'));
   assert.notEqual(stamp('x'), stamp('y'));
@@ -134,8 +134,8 @@ test('rejects cycles, doubling chains, many large strings and a 10,000-deep refe
 test('!remove drops an inherited key, and a more specific layer can set it again', () => {
   const base = { plain: { port: 80n, tls: { on: true, old: 1n }, log: { level: 'info' } } };
   const removalLayer = outline('port: !remove\ntls: {old: !remove }\nlog: !remove\nnever: !remove\n');
-  const mergeAsJson = (layers: Layer[], strategy: 'deep' | 'whole' = 'deep') =>
-    orderedText(deliver({ app: { strategy, layers } }).app ?? null);
+  const mergeAsJson = (layers: TestLayer[], strategy: 'deep' | 'whole' = 'deep') =>
+    stringifyOrdered(deliver({ app: { strategy, layers } }).app ?? null);
   assert.equal(mergeAsJson([base, removalLayer]), '{"tls":{"on":true}}');
   assert.equal(mergeAsJson([{ whole: base.plain }, removalLayer]), '{"tls":{"on":true}}');
   assert.equal(
@@ -152,7 +152,7 @@ test('!remove drops an inherited key, and a more specific layer can set it again
 
 test('removing a key of a whole secret changes its stamp', () => {
   const stamps = ['{}', 'a: !remove', 'b: !remove', 'a: null'].map((yaml) =>
-    orderedText(
+    stringifyOrdered(
       deliver({ app: { strategy: 'deep', layers: [{ whole: { a: 1n } }, outline(yaml)] } }, 'blind'),
     ),
   );

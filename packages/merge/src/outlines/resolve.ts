@@ -6,52 +6,59 @@ import {
   isWholeSecret,
   LIMITS,
   readOutline,
-  STOP,
+  STOP_PILLAR,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { kindOf } from '@colonnade/policies/kinds';
-import { isMapping, keysOf, objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { getDefinitionKind } from '@colonnade/policies/kinds';
 import {
-  contentOf,
+  isMapping,
+  orderedKeys,
+  stringifyOrdered,
+  toOrderedObject,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import {
+  describeFieldPath,
   findField,
   findStep,
-  generatedNameOf,
-  generatedValueOf,
+  formatReference,
+  getGeneratedPillarName,
+  getGeneratedState,
+  getGeneratedValue,
+  getMarkerContent,
+  getMarkerTag,
+  getMember,
   isGrainReference,
   isMarker,
-  markersIn,
-  memberOf,
-  outlineOf,
+  listMarkers,
+  outlineToValue,
+  type PathStep,
+  type PillarReference,
   parseReference,
-  parseText,
-  plainOf,
-  type Reference,
-  type Step,
-  showPath,
-  stateOf,
-  tagOf,
-  writeReference,
+  parseTextTemplate,
+  valueToOutline,
 } from '@colonnade/value/outline';
 import { mergeValues } from '../deep-merge.ts';
 import type { LayeredKey } from '../layers.ts';
-import { writeFilled } from './json.ts';
-import { type Measure, measure, measureContainer } from './measure.ts';
+import { serializeOutline } from './json.ts';
+import { measureContainer, measureOutline, type OutlineMeasure } from './measure.ts';
 import { applyRemovals } from './removals.ts';
-import { isStandIn, placeholderForGenerated, standInFor } from './stand-ins.ts';
-import { describeStop, stopApplies } from './stops.ts';
+import { buildGeneratedPlaceholder, buildSecretStandIn, isSecretStandIn } from './stand-ins.ts';
+import { describeStop, isStopActive } from './stops.ts';
 
 /** The reserved pillar name that references use to access a minion's facts. */
 const FACTS_NAME = 'colonnade';
 
 /** The values of `colonnade:minion`, `colonnade:host` and `colonnade:master`. */
-export type Facts = { minion: string; host: string; master: string };
+export type MinionFacts = { minion: string; host: string; master: string };
 
-export function factsOf(master: string, minion: string): Facts {
+export function buildMinionFacts(master: string, minion: string): MinionFacts {
   return { minion, host: minion.split('.', 1)[0] ?? minion, master };
 }
 
 export type ResolveOptions = {
-  facts: Facts;
+  facts: MinionFacts;
   /**
    * The result of `grainsOf`, or `supposed` to assume that every grain exists and resolves to its own placeholder text.
    */
@@ -68,7 +75,7 @@ export type ResolveOptions = {
   mostFaults?: number;
 };
 
-export type Resolution = {
+export type OutlineResolution = {
   /** Markers that could not be resolved are null. */
   value: Value;
   /** True if the value contains a secret or a stand-in for one. */
@@ -78,35 +85,35 @@ export type Resolution = {
 };
 
 /** Describes a marker that cannot be resolved. It contains paths, never values. */
-export type Fault = {
+export type MarkerProblem = {
   name: string;
-  path: readonly Step[];
+  path: readonly PathStep[];
   reason: string;
   /** True if the minion's own value hasn't been generated yet. */
   lacksGenerated: boolean;
 };
 
-export type Resolver = {
+export type OutlineResolver = {
   /** Merges the layers of a name that `findKey` knows, and resolves its markers. */
-  resolve(name: string): Resolution;
+  resolve(name: string): OutlineResolution;
   /**
    * Returns the JSON of `resolve(name).value` without building that value. Requires `opened`.
    * @returns undefined if the name has an error or a key with `!`, in which case the caller should use `resolve`
    */
   resolveJson(name: string): string | undefined;
   /** The faults found in the names resolved so far. */
-  faults: readonly Fault[];
+  faults: readonly MarkerProblem[];
 };
 
-export function faultError({ name, path, reason }: Fault): ColonnadeError {
+export function toResolveError({ name, path, reason }: MarkerProblem): ColonnadeError {
   return new ColonnadeError(
     'value_invalid',
-    isStopName(name) ? reason : `${showPath(path, name)}: ${reason}`,
+    isStopName(name) ? reason : `${describeFieldPath(path, name)}: ${reason}`,
   );
 }
 
 /** A part of an outline with its markers resolved. */
-type ResolvedNode = Measure & {
+type ResolvedNode = OutlineMeasure & {
   value: Value;
   /** The number of bytes that references added. */
   added: number;
@@ -147,7 +154,7 @@ const MAX_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 /**
  * Whether a fault is a cycle or an exceeded limit. Unlike a missing target, these can't be fixed by adding a pillar.
  */
-export function isRunaway({ reason }: Pick<Fault, 'reason'>): boolean {
+export function isCycleOrOverLimit({ reason }: Pick<MarkerProblem, 'reason'>): boolean {
   return [CYCLE, TOO_LONG, TOO_LARGE, TOO_DEEP].includes(reason);
 }
 
@@ -156,12 +163,12 @@ export function isRunaway({ reason }: Pick<Fault, 'reason'>): boolean {
  * copied.
  * @param findKey looks up the layers of a name, including hidden names
  */
-export function createResolver(
+export function createOutlineResolver(
   findKey: (name: string) => LayeredKey | undefined,
   options: ResolveOptions,
-): Resolver {
+): OutlineResolver {
   const { facts, grains = null, opened, mostFaults = 1 } = options;
-  const problems: Fault[] = [];
+  const problems: MarkerProblem[] = [];
   const merged = new Map<string, LocatedNode | undefined>();
   const owners = new Map<ValueObject, PillarRecord>();
   const resolved = new Map<Value, ResolvedNode>();
@@ -185,7 +192,7 @@ export function createResolver(
     const values = layers.flatMap((layer) => {
       if (!layer.isSecret) return [toCachedOutline(layer.value)];
       const outline = readOutline(layer.value);
-      if (outline === undefined) return opened === undefined ? [] : [outlineOf(requirePlaintext(layer))];
+      if (outline === undefined) return opened === undefined ? [] : [valueToOutline(requirePlaintext(layer))];
       for (const { marker } of outline.sealed) owners.set(marker, layer);
       return [outline.value];
     });
@@ -209,9 +216,9 @@ export function createResolver(
   function getNameStandIn(name: string, node: Value): ValueObject {
     const cached = standInsByName.get(name);
     if (cached !== undefined) return cached;
-    const provisional = standInFor([listCiphertexts(findKey(name)), node]);
+    const provisional = buildSecretStandIn([listCiphertexts(findKey(name)), node]);
     standInsByName.set(name, provisional);
-    const standIn = standInFor([provisional, resolveForStamp(node)]);
+    const standIn = buildSecretStandIn([provisional, resolveForStamp(node)]);
     standInsByName.set(name, standIn);
     return standIn;
   }
@@ -245,10 +252,10 @@ export function createResolver(
   }
 
   function evaluate(marker: ValueObject): ResolvedNode {
-    const tag = tagOf(marker);
+    const tag = getMarkerTag(marker);
     if (tag === '!sealed' || tag === '!secret') return { ...toLiteral(openField(marker)), isSecret: true };
     if (tag === '!generate') return resolveNode(getGeneratedNode(marker));
-    if (tag === '!remove') return toLiteral(standInFor(marker));
+    if (tag === '!remove') return toLiteral(buildSecretStandIn(marker));
     const isText = tag === '!text' || tag === '!secret-text';
     const isPlain = tag === '!ref' || tag === '!text';
     const pieces = parsePieces(marker, isText).map((piece) => {
@@ -262,7 +269,7 @@ export function createResolver(
         throw new Unresolvable(
           `${describeReference(piece)} contains a grain, which the minion controls, so it cannot be used in ${tag}`,
         );
-      if (isText && !isStandIn(target.value) && toInterpolatedText(target.value) === undefined)
+      if (isText && !isSecretStandIn(target.value) && toInterpolatedText(target.value) === undefined)
         throw new Unresolvable(
           `${describeReference(piece)} is neither a string nor an integer, so it cannot be used in ${tag}`,
         );
@@ -279,30 +286,33 @@ export function createResolver(
     builtBytes += sum.added;
     if (builtBytes > MAX_BUILT_BYTES) throw new Unresolvable(TOO_LARGE);
     const values = pieces.map(({ value }) => value);
-    const value = values.some(isStandIn) ? standInFor(values) : values.map(toInterpolatedText).join('');
+    const value = values.some(isSecretStandIn)
+      ? buildSecretStandIn(values)
+      : values.map(toInterpolatedText).join('');
     return { ...toLiteral(value), ...sum };
   }
 
   function openField(marker: ValueObject): Value {
-    if (opened === undefined) return standInFor(tagOf(marker) === '!sealed' ? marker : 'not saved');
-    const fields = tagOf(marker) === '!sealed' ? requirePlaintext(owners.get(marker)) : null;
-    const value = isMapping(fields) ? fields[contentOf(marker) as string] : undefined;
+    if (opened === undefined)
+      return buildSecretStandIn(getMarkerTag(marker) === '!sealed' ? marker : 'not saved');
+    const fields = getMarkerTag(marker) === '!sealed' ? requirePlaintext(owners.get(marker)) : null;
+    const value = isMapping(fields) ? fields[getMarkerContent(marker) as string] : undefined;
     if (value === undefined) throw new Unresolvable('its secret field is not stored; set it again');
     return value;
   }
 
   function getGeneratedNode(marker: ValueObject): Value {
-    const name = generatedNameOf(marker);
-    if (name !== undefined && options.supposesGenerated) return placeholderForGenerated(marker);
+    const name = getGeneratedPillarName(marker);
+    if (name !== undefined && options.supposesGenerated) return buildGeneratedPlaceholder(marker);
     if (name === undefined) {
       const value =
-        generatedValueOf(marker) ?? (opened === undefined ? placeholderForGenerated(marker) : undefined);
+        getGeneratedValue(marker) ?? (opened === undefined ? buildGeneratedPlaceholder(marker) : undefined);
       if (value === undefined) throw new Unresolvable('its generated value is not stored; rotate it');
       return value;
     }
     const isGeneratedPillar = findKey(name)?.layers.every(({ value }) => readOutline(value)?.generated);
     const minionNode = isGeneratedPillar ? getMergedNode(name)?.node : undefined;
-    const value = isMarker(minionNode) ? generatedValueOf(marker, stateOf(minionNode)) : undefined;
+    const value = isMarker(minionNode) ? getGeneratedValue(marker, getGeneratedState(minionNode)) : undefined;
     if (value === undefined)
       throw new Unresolvable("the minion's own value has not been generated yet", true);
     return value;
@@ -320,41 +330,41 @@ export function createResolver(
   }
 
   /** @param isPlain if true, don't look inside a secret, so that errors can't reveal its keys */
-  function locate(reference: Reference, isPlain = false): LocatedNode {
+  function locate(reference: PillarReference, isPlain = false): LocatedNode {
     const { name, keys } = reference;
     if (isGrainReference(reference))
       return { node: resolveGrain(reference), isSecret: false, chain: 0, isGrain: true };
-    if (kindOf(name) !== undefined)
+    if (getDefinitionKind(name) !== undefined)
       throw new Unresolvable(`${describeReference(reference)} is a policy definition`);
     let located = getMergedNode(name);
-    if (located === undefined && name === STOP)
+    if (located === undefined && name === STOP_PILLAR)
       return { node: resolveStop(reference), isSecret: false, chain: 0 };
     if (located === undefined) throw createMissingError(reference);
     if (located.isSecret && opened === undefined)
-      return { ...located, node: standInFor([getNameStandIn(name, located.node), [...keys]]) };
+      return { ...located, node: buildSecretStandIn([getNameStandIn(name, located.node), [...keys]]) };
     for (const key of keys) {
       located = dereference(located);
       if (isPlain && located.isSecret) return { ...located, node: null };
-      if (isStandIn(located.node)) return { ...located, node: standInFor([located.node, key]) };
+      if (isSecretStandIn(located.node)) return { ...located, node: buildSecretStandIn([located.node, key]) };
       if (Array.isArray(located.node))
         throw new Unresolvable(`${describeReference(reference)} points into a list`);
       const step = findStep(located.node, key);
       if (step === undefined) throw createMissingError(reference);
-      located = { ...located, node: memberOf(located.node, step) };
+      located = { ...located, node: getMember(located.node, step) };
     }
     return located;
   }
 
-  function resolveStop(stop: Reference): Value {
+  function resolveStop(stop: PillarReference): Value {
     const message = `the export stopped this pillar: ${describeStop(stop)}`;
     if (options.showsStops) return message;
-    if (stopApplies(stop, findKey)) throw new Unresolvable(message);
+    if (isStopActive(stop, findKey)) throw new Unresolvable(message);
     return null;
   }
 
   /** Allows only scalars, so that a minion can't inject keys, markers or stand-ins into its pillar. */
-  function resolveGrain(reference: Reference): Value {
-    const placeholder = () => `\${${writeReference(reference.name, reference.keys)}}`;
+  function resolveGrain(reference: PillarReference): Value {
+    const placeholder = () => `\${${formatReference(reference.name, reference.keys)}}`;
     if (grains === 'supposed') return placeholder();
     const { path = [], value = null } = findField(grains, reference.keys.slice(1)) ?? {};
     if (typeof value !== 'object' && path.every((step) => typeof step === 'string')) return value;
@@ -383,20 +393,20 @@ export function createResolver(
   function dereference(located: LocatedNode): LocatedNode {
     const { node } = located;
     if (!isMarker(node)) return located;
-    const tag = tagOf(node);
+    const tag = getMarkerTag(node);
     if (tag === '!generate') return { ...located, node: getGeneratedNode(node) };
     if (tag !== '!ref' && tag !== '!secret-ref') return located;
     const { chain } = resolveMarker(node);
-    const target = locate(parsePieces(node, false)[0] as Reference);
+    const target = locate(parsePieces(node, false)[0] as PillarReference);
     const isSecret = located.isSecret || target.isSecret;
     return dereference({ node: target.node, isSecret, chain: Math.max(located.chain, chain) });
   }
 
-  function resolve(name: string): Resolution {
+  function resolve(name: string): OutlineResolution {
     const { node = null, isSecret = false } = getMergedNode(name) ?? {};
     const isBlind = isSecret && opened === undefined;
     const effectiveMarkers = isBlind ? findMarkersAboveSecrets(findKey(name)) : undefined;
-    let paths: Map<ValueObject, readonly Step[]> | undefined;
+    let paths: Map<ValueObject, readonly PathStep[]> | undefined;
     const root = replaceMarkers(node, (marker) => {
       if (problems.length >= mostFaults) return RESOLVED_NULL;
       try {
@@ -408,18 +418,22 @@ export function createResolver(
       } catch (error) {
         if (!(error instanceof Unresolvable)) throw error;
         if (effectiveMarkers?.has(marker) === false && !error.lacksGenerated) return RESOLVED_NULL;
-        paths ??= new Map(markersIn(node).map((entry) => [entry.marker, entry.path]));
+        paths ??= new Map(listMarkers(node).map((entry) => [entry.marker, entry.path]));
         problems.push({ name, path: paths.get(marker) ?? [], ...error });
         return RESOLVED_NULL;
       }
     });
     if (isBlind)
-      return { value: standInFor([listCiphertexts(findKey(name)), root.value]), isSecret, isMarked: false };
+      return {
+        value: buildSecretStandIn([listCiphertexts(findKey(name)), root.value]),
+        isSecret,
+        isMarked: false,
+      };
     if (root.depth > LIMITS.valueDepth) {
       problems.push({ name, path: [], reason: TOO_DEEP, lacksGenerated: false });
       return { value: null, isSecret, isMarked: false };
     }
-    const plain = root.isTagged ? plainOf(root.value) : root.value;
+    const plain = root.isTagged ? outlineToValue(root.value) : root.value;
     return {
       value: plain === undefined ? root.value : plain,
       isSecret: isSecret || root.isSecret,
@@ -429,16 +443,16 @@ export function createResolver(
 
   function resolveJson(name: string): string | undefined {
     const node = getMergedNode(name)?.node ?? null;
-    if (measure(node).isTagged) return undefined;
+    if (measureOutline(node).isTagged) return undefined;
     let added = addedBytes;
     try {
-      const json = writeFilled(node, (marker, depth) => {
+      const json = serializeOutline(node, (marker, depth) => {
         const result = resolveMarker(marker);
         if (result.hasGrain && isSaltControlName(name)) throw NEEDS_RESOLVE;
         added += result.added;
         if (result.isTagged || depth + result.depth > LIMITS.valueDepth || added > LIMITS.referenceBytes)
           throw NEEDS_RESOLVE;
-        return orderedText(result.value);
+        return stringifyOrdered(result.value);
       });
       addedBytes = added;
       return json;
@@ -455,7 +469,7 @@ export function createResolver(
 function findMarkersAboveSecrets(key: LayeredKey | undefined): Set<ValueObject> {
   const layers = key?.layers ?? [];
   const above = layers.slice(layers.findLastIndex(isWholeSecret) + 1);
-  const markers = above.flatMap(({ value }) => markersIn(readOutline(value)?.value ?? null));
+  const markers = above.flatMap(({ value }) => listMarkers(readOutline(value)?.value ?? null));
   return new Set(markers.map(({ marker }) => marker));
 }
 
@@ -472,7 +486,7 @@ function listCiphertexts(key: LayeredKey | undefined): Value[] {
 }
 
 function toLiteral(value: Value): ResolvedNode {
-  const { bytes, depth, isTagged } = measure(value);
+  const { bytes, depth, isTagged } = measureOutline(value);
   return {
     value,
     bytes,
@@ -488,14 +502,16 @@ function toLiteral(value: Value): ResolvedNode {
 
 /** Replaces the markers in a node. Subtrees without markers keep their identity. */
 function replaceMarkers(node: Value, resolveMarker: (marker: ValueObject) => ResolvedNode): ResolvedNode {
-  if (typeof node !== 'object' || node === null || measure(node).isLiteral) return toLiteral(node);
+  if (typeof node !== 'object' || node === null || measureOutline(node).isLiteral) return toLiteral(node);
   if (isMarker(node)) return resolveMarker(node);
-  const keys = Array.isArray(node) ? [] : keysOf(node);
-  const members = (Array.isArray(node) ? node : keys.map((key) => memberOf(node, key))).map((member) =>
+  const keys = Array.isArray(node) ? [] : orderedKeys(node);
+  const members = (Array.isArray(node) ? node : keys.map((key) => getMember(node, key))).map((member) =>
     replaceMarkers(member, resolveMarker),
   );
   const values = members.map(({ value }) => value);
-  const value = Array.isArray(node) ? values : objectOf(keys.map((key, i) => [key, values[i] as Value]));
+  const value = Array.isArray(node)
+    ? values
+    : toOrderedObject(keys.map((key, i) => [key, values[i] as Value]));
   return { ...measureContainer(keys, members), ...aggregate(members), value };
 }
 
@@ -515,17 +531,17 @@ function aggregate(
 /** Returns undefined if the value can't be interpolated into a string. */
 function toInterpolatedText(value: Value): string | undefined {
   if (typeof value === 'string' || typeof value === 'bigint') return String(value);
-  return isMarker(value) && tagOf(value) === '!int' ? String(contentOf(value)) : undefined;
+  return isMarker(value) && getMarkerTag(value) === '!int' ? String(getMarkerContent(value)) : undefined;
 }
 
 /** Stored markers are immutable, so each is parsed only once. */
-const piecesCache = new WeakMap<ValueObject, readonly (string | Reference)[]>();
+const piecesCache = new WeakMap<ValueObject, readonly (string | PillarReference)[]>();
 
-function parsePieces(marker: ValueObject, isText: boolean): readonly (string | Reference)[] {
+function parsePieces(marker: ValueObject, isText: boolean): readonly (string | PillarReference)[] {
   let pieces = piecesCache.get(marker);
   if (pieces === undefined) {
-    const content = contentOf(marker) as string;
-    pieces = isText ? parseText(content) : [parseReference(content)];
+    const content = getMarkerContent(marker) as string;
+    pieces = isText ? parseTextTemplate(content) : [parseReference(content)];
     piecesCache.set(marker, pieces);
   }
   return pieces;
@@ -535,15 +551,15 @@ const outlineCache = new WeakMap<object, Value>();
 
 function toCachedOutline(stored: Value): Value {
   if (typeof stored !== 'object' || stored === null) return stored;
-  const outline = outlineCache.get(stored) ?? outlineOf(stored);
+  const outline = outlineCache.get(stored) ?? valueToOutline(stored);
   outlineCache.set(stored, outline);
   return outline;
 }
 
-function createMissingError(reference: Reference): Unresolvable {
+function createMissingError(reference: PillarReference): Unresolvable {
   return new Unresolvable(`the minion has no ${describeReference(reference)}`);
 }
 
-function describeReference({ name, keys }: Reference): string {
-  return showPath(keys, name);
+function describeReference({ name, keys }: PillarReference): string {
+  return describeFieldPath(keys, name);
 }

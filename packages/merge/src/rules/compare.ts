@@ -6,7 +6,7 @@ import type { Value } from '@colonnade/value';
  * they cannot be compared. The rule's value decides how "3.10" is read: it is above the version "3.9", but below the
  * number 3.9.
  */
-export function compare(fact: Value, bound: RuleValue): number {
+export function compareFact(fact: Value, bound: RuleValue): number {
   const isVersion = typeof bound === 'string' && bound.includes('.');
   const [number, limit] = [toNumber(fact), toNumber(bound)];
   if (!isVersion && number !== undefined && limit !== undefined) return compareNumbers(number, limit);

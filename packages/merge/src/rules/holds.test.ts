@@ -8,7 +8,7 @@ import {
   zInventoryFacts,
 } from '@colonnade/contracts';
 import { parseValue } from '@colonnade/value';
-import { ruleHolds } from './holds.ts';
+import { matchesRule } from './holds.ts';
 
 const facts: InventoryFacts = decodeTree(
   zInventoryFacts,
@@ -17,7 +17,7 @@ const facts: InventoryFacts = decodeTree(
     "disks":["sda","sdb"]}}`),
 );
 const parseRule = (text: string): CollectionRule => decodeTree(zCollectionRule, parseValue(text));
-const isMatch = (text: string) => ruleHolds(parseRule(text), { master: 'east', id: 'web-1', facts });
+const isMatch = (text: string) => matchesRule(parseRule(text), { master: 'east', id: 'web-1', facts });
 
 describe('a rule applied to an inventory', () => {
   const cases: readonly (readonly [rule: string, holds: boolean])[] = [
@@ -87,7 +87,7 @@ describe('a rule applied to a minion without an inventory', () => {
     ['{"all":[{"field":"roles","op":"absent"},{"field":"master","op":"eq","value":"east"}]}', false],
   ];
   for (const [rule, expected] of cases)
-    test(rule, () => assert.equal(ruleHolds(parseRule(rule), candidate), expected));
+    test(rule, () => assert.equal(matchesRule(parseRule(rule), candidate), expected));
 });
 
 test('a negation is unknown as long as its condition is', () => {
@@ -108,7 +108,7 @@ test('a negation is unknown as long as its condition is', () => {
     ['{"not":{"field":"os.service_pack","op":"ge","value":1}}', false, true],
   ];
   for (const [rule, ...expected] of cases) {
-    const withoutInventory = ruleHolds(parseRule(rule), { master: 'east', id: 'web-1', facts: undefined });
+    const withoutInventory = matchesRule(parseRule(rule), { master: 'east', id: 'web-1', facts: undefined });
     assert.deepEqual([withoutInventory, isMatch(rule)], expected, rule);
   }
 });
@@ -137,7 +137,7 @@ test('comparisons order numbers and dotted versions', () => {
       facts: { ...facts, properties: { x: parseValue(fact) } },
     };
     const matchingOps = ['gt', 'ge', 'lt', 'le'].filter((op) =>
-      ruleHolds(parseRule(`{"field":"properties.x","op":"${op}","value":${value}}`), candidate),
+      matchesRule(parseRule(`{"field":"properties.x","op":"${op}","value":${value}}`), candidate),
     );
     assert.equal(matchingOps.join(' '), expected, `${fact} against ${value}`);
   }
@@ -198,7 +198,7 @@ test('every part of a glob must match, and a hostile pattern is still fast', () 
     ['?', '😀', true],
   ];
   const matchesGlob = (pattern: string, id: string) =>
-    ruleHolds({ field: 'minion_id', op: 'glob', pattern }, { master: 'east', id, facts: undefined });
+    matchesRule({ field: 'minion_id', op: 'glob', pattern }, { master: 'east', id, facts: undefined });
   for (const [pattern, text, expected] of cases)
     assert.equal(matchesGlob(pattern, text), expected, `${pattern} ${text}`);
   assert.equal(matchesGlob(`${'*a'.repeat(500)}b`, 'a'.repeat(1000)), false);
@@ -219,7 +219,7 @@ test("like matches a value as Salt's grain matcher does", () => {
     ['{}', [], ['*']],
   ];
   const matches = (properties: string, pattern: string) =>
-    ruleHolds(parseRule(JSON.stringify({ field: 'properties.a', op: 'like', pattern })), {
+    matchesRule(parseRule(JSON.stringify({ field: 'properties.a', op: 'like', pattern })), {
       master: 'east',
       id: 'web-1',
       facts: decodeTree(zInventoryFacts, parseValue(`{"properties":${properties}}`)),

@@ -7,28 +7,31 @@ import {
   type RuleValue,
 } from '@colonnade/contracts';
 import { type Value, valuesEqual } from '@colonnade/value';
-import { compare } from './compare.ts';
-import { isLike } from './like.ts';
+import { compareFact } from './compare.ts';
+import { matchesLikePattern } from './like.ts';
 
 /** A minion as seen by rules. `facts` is undefined if it has no inventory. */
-export type Candidate = { master: string; id: string; facts: InventoryFacts | undefined };
+export type RuleCandidate = { master: string; id: string; facts: InventoryFacts | undefined };
 
 /**
  * Checks whether a minion matches a rule. A field missing from the inventory satisfies only `absent`, not even `ne`.
  * For a list, one matching item is enough, and `ne` requires that no item is equal.
  */
-export function ruleHolds(rule: CollectionRule, candidate: Candidate): boolean {
+export function matchesRule(rule: CollectionRule, candidate: RuleCandidate): boolean {
   return evaluateRule(rule, candidate) === true;
 }
 
 /** Returns the rule-based memberships that fit within a minion's limit after its explicit ones. */
-export function fitRuled(explicitIds: readonly string[], matchedIds: readonly string[]): string[] {
+export function limitRuleMemberships(
+  explicitIds: readonly string[],
+  matchedIds: readonly string[],
+): string[] {
   const freeSlots = Math.max(0, LIMITS.collectionsPerMinion - explicitIds.length);
   return matchedIds.filter((id) => !explicitIds.includes(id)).slice(0, freeSlots);
 }
 
 /** Evaluates a rule. Returns undefined if the result depends on an inventory that the minion has not sent. */
-function evaluateRule(rule: CollectionRule, candidate: Candidate): boolean | undefined {
+function evaluateRule(rule: CollectionRule, candidate: RuleCandidate): boolean | undefined {
   if ('all' in rule) return evaluateGroup(rule.all, false, candidate);
   if ('any' in rule) return evaluateGroup(rule.any, true, candidate);
   if ('not' in rule) {
@@ -36,12 +39,12 @@ function evaluateRule(rule: CollectionRule, candidate: Candidate): boolean | und
     return result === undefined ? undefined : !result;
   }
   const isKnown = candidate.facts !== undefined || rule.field === 'minion_id' || rule.field === 'master';
-  return isKnown ? matchesCondition(rule, fieldOf(rule.field, candidate)) : undefined;
+  return isKnown ? matchesCondition(rule, getCandidateField(rule.field, candidate)) : undefined;
 }
 
-export function fieldOf(field: string, { master, id, facts }: Candidate): Value | undefined {
+export function getCandidateField(field: string, { master, id, facts }: RuleCandidate): Value | undefined {
   if (field === 'minion_id') return id;
-  return field === 'master' ? master : facts && factOf(field, facts);
+  return field === 'master' ? master : facts && getInventoryFact(field, facts);
 }
 
 /**
@@ -50,7 +53,7 @@ export function fieldOf(field: string, { master, id, facts }: Candidate): Value 
 function evaluateGroup(
   rules: readonly CollectionRule[],
   decisive: boolean,
-  candidate: Candidate,
+  candidate: RuleCandidate,
 ): boolean | undefined {
   let groupResult: boolean | undefined = !decisive;
   for (const rule of rules) {
@@ -62,8 +65,8 @@ function evaluateGroup(
 }
 
 function matchesCondition(condition: RuleCondition, fact: Value | undefined): boolean {
-  if (condition.op === 'like') return fact !== undefined && isLike(fact, condition.pattern);
-  const items = itemsOf(fact);
+  if (condition.op === 'like') return fact !== undefined && matchesLikePattern(fact, condition.pattern);
+  const items = toFactItems(fact);
   if (condition.op === 'absent') return items.length === 0;
   if (items.length === 0) return false;
   switch (condition.op) {
@@ -81,13 +84,13 @@ function matchesCondition(condition: RuleCondition, fact: Value | undefined): bo
       return items.some((item) => typeof item === 'string' && matchesGlob(glob, item));
     }
     case 'gt':
-      return items.some((item) => compare(item, condition.value) > 0);
+      return items.some((item) => compareFact(item, condition.value) > 0);
     case 'ge':
-      return items.some((item) => compare(item, condition.value) >= 0);
+      return items.some((item) => compareFact(item, condition.value) >= 0);
     case 'lt':
-      return items.some((item) => compare(item, condition.value) < 0);
+      return items.some((item) => compareFact(item, condition.value) < 0);
     case 'le':
-      return items.some((item) => compare(item, condition.value) <= 0);
+      return items.some((item) => compareFact(item, condition.value) <= 0);
   }
 }
 
@@ -95,12 +98,12 @@ function isSame(item: Value, value: RuleValue): boolean {
   return valuesEqual(item, value);
 }
 
-export function itemsOf(value: Value | undefined): readonly Value[] {
+export function toFactItems(value: Value | undefined): readonly Value[] {
   if (value === undefined || value === null) return [];
   return Array.isArray(value) ? value : [value];
 }
 
-export function factOf(field: string, facts: InventoryFacts): Value | undefined {
+export function getInventoryFact(field: string, facts: InventoryFacts): Value | undefined {
   const [first, second, ...deeper] = field.split('.');
   if (first === 'properties') return getProperty(facts.properties, [second ?? '', ...deeper]);
   if (first === 'os') return facts.os?.[second as keyof NonNullable<InventoryFacts['os']>];

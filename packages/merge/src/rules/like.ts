@@ -1,15 +1,15 @@
 import { matchesGlob } from '@colonnade/contracts';
-import { canonicalText, isMapping, type Value } from '@colonnade/value';
+import { isMapping, stringifyCanonical, type Value } from '@colonnade/value';
 
 /**
  * Matches a fact as Salt matches a grain: in lowercase, by its text, by any item of a list, or by any key of a mapping.
  */
-export function isLike(fact: Value, pattern: string): boolean {
+export function matchesLikePattern(fact: Value, pattern: string): boolean {
   const glob = pattern.toLowerCase();
-  return likeTextsOf(fact).some((text) => matchesGlob(glob, text));
+  return toLikeStrings(fact).some((text) => matchesGlob(glob, text));
 }
 
-export function likeTextsOf(fact: Value): string[] {
+export function toLikeStrings(fact: Value): string[] {
   const texts = Array.isArray(fact)
     ? fact.flatMap((item) => [toPythonString(item), ...listMappingKeys(item)])
     : isMapping(fact)
@@ -25,5 +25,5 @@ function listMappingKeys(value: Value): string[] {
 /** Python's text for a scalar. A list or mapping inside a list is written as JSON, which differs in punctuation. */
 function toPythonString(value: Value): string {
   if (value === null) return 'None';
-  return typeof value === 'string' ? value : canonicalText(value);
+  return typeof value === 'string' ? value : stringifyCanonical(value);
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CollectionRule } from '@colonnade/contracts';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { type Candidate, ruleHolds } from './holds.ts';
-import { createMatcher } from './matcher.ts';
+import { matchesRule, type RuleCandidate } from './holds.ts';
+import { createRuleMatcher } from './matcher.ts';
 
 const createStringArbitrary = (...units: string[]) =>
   fc.string({ unit: fc.constantFrom(...units), maxLength: 2 });
@@ -37,11 +37,11 @@ const candidate = fc.record({
 
 test('the matcher finds exactly the rules that hold', () => {
   const rules = fc.sample(rule, 500).map((sample, i) => ({ id: `c${i}`, rule: sample as CollectionRule }));
-  const match = createMatcher(rules);
-  for (const minion of fc.sample(candidate, generatedCases(4000)) as Candidate[])
+  const match = createRuleMatcher(rules);
+  for (const minion of fc.sample(candidate, getCaseCount(4000)) as RuleCandidate[])
     assert.deepEqual(
       match(minion),
-      rules.filter(({ rule }) => ruleHolds(rule, minion)).map(({ id }) => id),
+      rules.filter(({ rule }) => matchesRule(rule, minion)).map(({ id }) => id),
     );
 });
 
@@ -54,7 +54,7 @@ test("the matcher doesn't evaluate rules that ask for other values", () => {
       return { field: 'minion_id', op: 'glob', pattern: `web${i}-*` };
     },
   }));
-  const match = createMatcher(rules);
+  const match = createRuleMatcher(rules);
   accessedIndexes.clear();
   assert.deepEqual(
     [match({ master: 'm', id: 'web7-a', facts: undefined }), [...accessedIndexes]],

@@ -1,16 +1,16 @@
 // Finds the rules that match a minion without evaluating them all, because large fleets also have many rules.
 import type { CollectionRule } from '@colonnade/contracts';
-import { type Candidate, fieldOf, itemsOf, ruleHolds } from './holds.ts';
-import { likeTextsOf } from './like.ts';
+import { getCandidateField, matchesRule, type RuleCandidate, toFactItems } from './holds.ts';
+import { toLikeStrings } from './like.ts';
 
 /** A text that a field must begin with. `isLike` compares the way that the `like` operator does. */
 type RequiredPrefix = { field: string; isLike: boolean; prefix: string };
 type PrefixIndex = Omit<RequiredPrefix, 'prefix'> & { lengths: Set<number>; byPrefix: Map<string, number[]> };
 
 /** Returns a function that lists the IDs of the rules that hold for a minion, in the order of `rules`. */
-export function createMatcher(
+export function createRuleMatcher(
   rules: readonly { id: string; rule: CollectionRule }[],
-): (candidate: Candidate) => string[] {
+): (candidate: RuleCandidate) => string[] {
   const indexes = new Map<string, PrefixIndex>();
   const unindexed: number[] = [];
   for (const [position, { rule }] of rules.entries()) {
@@ -34,7 +34,7 @@ export function createMatcher(
     return [...positions]
       .sort((a, b) => a - b)
       .map((position) => rules[position] as (typeof rules)[number])
-      .filter(({ rule }) => ruleHolds(rule, candidate))
+      .filter(({ rule }) => matchesRule(rule, candidate))
       .map(({ id }) => id);
   };
 }
@@ -58,8 +58,8 @@ function findRequiredPrefixes(rule: CollectionRule): RequiredPrefix[] | undefine
   return values.map((prefix) => ({ field, isLike: false, prefix }));
 }
 
-function getIndexedStrings({ field, isLike }: PrefixIndex, candidate: Candidate): string[] {
-  const value = fieldOf(field, candidate);
+function getIndexedStrings({ field, isLike }: PrefixIndex, candidate: RuleCandidate): string[] {
+  const value = getCandidateField(field, candidate);
   if (value === undefined) return [];
-  return isLike ? likeTextsOf(value) : itemsOf(value).filter((item) => typeof item === 'string');
+  return isLike ? toLikeStrings(value) : toFactItems(value).filter((item) => typeof item === 'string');
 }

@@ -3,7 +3,7 @@ import { rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { rememberInFolder, startDateGuard } from './index.ts';
+import { createFolderDateStore, startDateGuard } from './index.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -15,7 +15,7 @@ async function openHost(t: TestContext) {
   t.mock.method(Date, 'now', () => startMs + (hours.passed + hours.wrong) * HOUR_MS);
   t.mock.method(performance, 'now', () => hours.passed * HOUR_MS);
   const fallbackFile = path.join(dir.path, 'log');
-  const start = () => startDateGuard(rememberInFolder(dir.path, fallbackFile), { warn() {} });
+  const start = () => startDateGuard(createFolderDateStore(dir.path, fallbackFile), { warn() {} });
   return { startMs, hours, witness: fallbackFile, start };
 }
 
@@ -67,7 +67,7 @@ test("dates an earlier release's folder by one of its files", async (t) => {
 test('creates a new folder, but not one that was moved away and may be moved back', async () => {
   await using root = await tempDir('date-guard');
   const dir = path.join(root.path, 'state');
-  const store = rememberInFolder(dir);
+  const store = createFolderDateStore(dir);
   await store.write('1');
   await rename(dir, `${dir}.moved`);
   await assert.rejects(store.write('2'), { code: 'ENOENT' });

@@ -1,7 +1,7 @@
-import { ColonnadeError, DATE_LIMITS, type DateJump } from '@colonnade/contracts';
+import { CLOCK_JUMP_LIMITS, ColonnadeError, type DateJump } from '@colonnade/contracts';
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
-import type { DateMemory } from './memory.ts';
+import type { DateStore } from './memory.ts';
 import { advanceMark, type DateMark, formatMark, parseMark, resumeMark } from './rule.ts';
 
 /** Keeps a wrong date from deleting anything. */
@@ -28,7 +28,7 @@ const SAVE_INTERVAL_MS = 600_000;
 
 /** @throws ColonnadeError if the memory is in a store that is unavailable */
 export async function startDateGuard(
-  store: DateMemory,
+  store: DateStore,
   logger: Pick<Logger, 'warn'>,
 ): Promise<RunningDateGuard> {
   const line = await store.read().catch((err: unknown) => {
@@ -61,7 +61,7 @@ export async function startDateGuard(
       const { seenMs, jump } = updateMark();
       return seenMs - Math.max(0, jump?.net_ms ?? 0);
     },
-    isSetBack: () => (updateMark().jump?.net_ms ?? 0) < -DATE_LIMITS.jumpMs,
+    isSetBack: () => (updateMark().jump?.net_ms ?? 0) < -CLOCK_JUMP_LIMITS.jumpMs,
     vitals() {
       const { jump } = updateMark();
       return jump === undefined ? {} : { date_jump: jump };

@@ -4,13 +4,13 @@ import { ignoreMissing } from '../ignore-missing.ts';
 import { replaceFile } from '../replace-file.ts';
 
 /** Keeps one short line across restarts. Several processes may share it. */
-export type DateMemory = {
+export type DateStore = {
   read(): Promise<string | undefined>;
   write(line: string): Promise<void>;
 };
 
 /** @param fallbackFile a file whose last change dates a folder that an earlier release wrote */
-export function rememberInFolder(dir: string, fallbackFile?: string): DateMemory {
+export function createFolderDateStore(dir: string, fallbackFile?: string): DateStore {
   const file = path.join(dir, '.last-date');
   let isCreated = false;
   return {

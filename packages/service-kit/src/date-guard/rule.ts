@@ -1,4 +1,4 @@
-import { DATE_LIMITS, type DateJump } from '@colonnade/contracts';
+import { CLOCK_JUMP_LIMITS, type DateJump } from '@colonnade/contracts';
 
 /** The last date that a service saw, and the jump that it is still waiting out. */
 export type DateMark = { seenMs: number; jump?: DateJump | undefined };
@@ -6,7 +6,8 @@ export type DateMark = { seenMs: number; jump?: DateJump | undefined };
 /** Compares the date with the monotonic clock, which has advanced by `elapsedMs` since the mark. */
 export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs: number): DateMark {
   const jumpMs = nowMs - seenMs - elapsedMs;
-  if (Math.abs(jumpMs) > DATE_LIMITS.jumpMs) return { seenMs: nowMs, jump: addJump(jump, jumpMs, false) };
+  if (Math.abs(jumpMs) > CLOCK_JUMP_LIMITS.jumpMs)
+    return { seenMs: nowMs, jump: addJump(jump, jumpMs, false) };
   if (jump === undefined || jump.wait_ms <= elapsedMs) return { seenMs: nowMs };
   return { seenMs: nowMs, jump: { ...jump, wait_ms: jump.wait_ms - elapsedMs } };
 }
@@ -14,13 +15,13 @@ export function advanceMark({ seenMs, jump }: DateMark, nowMs: number, elapsedMs
 /** Continues from an earlier process's mark. Downtime doesn't shorten the wait, because no monotonic clock measured it. */
 export function resumeMark({ seenMs, jump }: DateMark, nowMs: number): DateMark {
   const jumpMs = nowMs - seenMs;
-  if (jumpMs > DATE_LIMITS.downtimeMs || jumpMs < -DATE_LIMITS.jumpMs)
+  if (jumpMs > CLOCK_JUMP_LIMITS.downtimeMs || jumpMs < -CLOCK_JUMP_LIMITS.jumpMs)
     return { seenMs: nowMs, jump: addJump(jump, jumpMs, true) };
   return { seenMs: nowMs, jump };
 }
 
 function addJump(previous: DateJump | undefined, by_ms: number, at_start: boolean): DateJump {
-  return { by_ms, net_ms: (previous?.net_ms ?? 0) + by_ms, at_start, wait_ms: DATE_LIMITS.holdMs };
+  return { by_ms, net_ms: (previous?.net_ms ?? 0) + by_ms, at_start, wait_ms: CLOCK_JUMP_LIMITS.holdMs };
 }
 
 /** The stored form is `SEEN`, or `SEEN BY NET WAIT start|running`, in milliseconds. */

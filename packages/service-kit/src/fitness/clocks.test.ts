@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeClock } from './clocks.ts';
+import { checkClockSkew } from './clocks.ts';
 
 const ORIGIN_MS = 1_800_000_000_000;
 
@@ -11,7 +11,7 @@ function checkSkew(...aheadS: number[]): string | undefined {
     askedAtMs: 0,
     answeredAtMs: 10,
   }));
-  return judgeClock(readings, ORIGIN_MS);
+  return checkClockSkew(readings, ORIGIN_MS);
 }
 
 test('a clock is wrong if most hosts differ from it in the same direction', () => {
@@ -27,6 +27,6 @@ test('a small difference, a minority, a tie and a single other host prove nothin
 test('a delayed question or answer does not make a correct clock look wrong', () => {
   for (const readAtMs of [0, 15_000, 30_000]) {
     const reading = { clockMs: ORIGIN_MS + readAtMs, askedAtMs: 0, answeredAtMs: 30_000 };
-    assert.equal(judgeClock([reading, reading], ORIGIN_MS), undefined);
+    assert.equal(checkClockSkew([reading, reading], ORIGIN_MS), undefined);
   }
 });

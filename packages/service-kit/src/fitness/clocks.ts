@@ -11,7 +11,7 @@ const TOLERANCE_MS = 4000;
  * @param originMs this host's time when the monotonic clock was zero. It changes when the clock is set
  * @returns the fault, if most hosts are ahead of this one or most are behind it
  */
-export function judgeClock(readings: readonly ClockReading[], originMs: number): string | undefined {
+export function checkClockSkew(readings: readonly ClockReading[], originMs: number): string | undefined {
   const leads = {
     'ahead of': readings.map(({ clockMs, askedAtMs }) => originMs + askedAtMs - clockMs),
     behind: readings.map(({ clockMs, answeredAtMs }) => clockMs - (originMs + answeredAtMs)),

@@ -5,8 +5,8 @@ import type { PeerChannel } from '@colonnade/contracts';
 import { createHealth, type Health } from '../health.ts';
 import { type NextRound, startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
-import { ASK_EVERY_MS, joinPeers } from './peers.ts';
-import { createRule, type Verdict } from './rule.ts';
+import { joinPeers, PEER_POLL_INTERVAL_MS } from './peers.ts';
+import { createFitnessEvaluator, type FitnessVerdict } from './rule.ts';
 
 export type FitnessOptions = {
   service: string;
@@ -21,15 +21,15 @@ export type FitnessOptions = {
   checks: Readonly<Record<string, () => unknown>>;
   /** Whether this process could take a sibling's work right now, provided that its checks pass. */
   canTakeOver?(): boolean;
-  witness?: Witness;
+  witness?: FitnessRegistry;
   health: Pick<Health, 'setFitness'>;
   logger: Pick<Logger, 'info' | 'warn'>;
 };
 
 /** A second place to learn of a fit sibling, for a service that would keep taking work without NATS. */
-export type Witness = { vouch(): Promise<void>; hasFitSibling(): Promise<boolean> };
+export type FitnessRegistry = { vouch(): Promise<void>; hasFitSibling(): Promise<boolean> };
 
-export type Fitness = AsyncDisposable & {
+export type FitnessMonitor = AsyncDisposable & {
   /** While this is true, the process must take no new work. */
   standsDown(): boolean;
   /** Whether a fault has persisted, even if no sibling is known to be better off. */
@@ -43,10 +43,10 @@ const RECHECK_INTERVAL_MS = 1000;
 const BOOT_ID_FILE = '/proc/sys/kernel/random/boot_id';
 
 /** Decides when this process leaves its work to its siblings. A process without siblings runs no checks. */
-export function startFitness(options: FitnessOptions): Fitness {
+export function startFitnessMonitor(options: FitnessOptions): FitnessMonitor {
   const { service, role = '', channel, witness, health, logger, canTakeOver = () => true } = options;
-  const evaluate = createRule();
-  let verdict: Verdict = { fault: undefined, standsDown: false };
+  const evaluate = createFitnessEvaluator();
+  let verdict: FitnessVerdict = { fault: undefined, standsDown: false };
   let isPassing = false;
   let change = createChangeController();
   const isHealthy = () => isPassing && verdict.fault === undefined;
@@ -66,7 +66,7 @@ export function startFitness(options: FitnessOptions): Fitness {
     const failed = (await localHealth.ready()).checks.find(({ ok }) => !ok);
     return peers.clockFault() ?? (failed && `${failed.name}: ${failed.reason}`);
   };
-  const applyVerdict = (next: Verdict): void => {
+  const applyVerdict = (next: FitnessVerdict): void => {
     const hasChanged = next.standsDown !== verdict.standsDown;
     verdict = next;
     health.setFitness(next);
@@ -82,7 +82,7 @@ export function startFitness(options: FitnessOptions): Fitness {
   const runChecks = async (): Promise<NextRound> => {
     if (!peers.hasMetSibling()) {
       peers.ask();
-      return { pauseMs: ASK_EVERY_MS };
+      return { pauseMs: PEER_POLL_INTERVAL_MS };
     }
     if (!isHealthy() || peers.isDue()) peers.ask();
     const problem = await findProblem();

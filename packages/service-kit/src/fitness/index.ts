@@ -1,2 +1,7 @@
-export { type Fitness, type FitnessOptions, startFitness, type Witness } from './fitness.ts';
+export {
+  type FitnessMonitor,
+  type FitnessOptions,
+  type FitnessRegistry,
+  startFitnessMonitor,
+} from './fitness.ts';
 export { checkWritable } from './writable.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { ALL_PEERS, type PeerChannel, type PeerMessage } from '@colonnade/contracts';
-import { type ClockReading, judgeClock } from './clocks.ts';
+import { type ClockReading, checkClockSkew } from './clocks.ts';
 
 export type PeerOptions = {
   channel: PeerChannel;
@@ -24,9 +24,9 @@ export type Peers = Disposable & {
   clockFault(): string | undefined;
 };
 
-export const ASK_EVERY_MS = 30_000;
+export const PEER_POLL_INTERVAL_MS = 30_000;
 /** A host keeps its vote through one missed question. */
-const READING_MAX_AGE_MS = 2.5 * ASK_EVERY_MS;
+const READING_MAX_AGE_MS = 2.5 * PEER_POLL_INTERVAL_MS;
 /** An answer proves fitness for this long after its question, however late it arrives. */
 const EVIDENCE_MAX_AGE_MS = 4000;
 
@@ -63,12 +63,12 @@ export function joinPeers({ channel, service, role, host, isFit, onNews }: PeerO
       readings.set(message.host, { clockMs: answer.clock_ms, askedAtMs, answeredAtMs });
   };
   const subscription = channel.listen(id, receive);
-  const findClockProblem = () => judgeClock([...readings.values()], Date.now() - performance.now());
+  const findClockProblem = () => checkClockSkew([...readings.values()], Date.now() - performance.now());
 
   return {
     ask() {
       const nowMs = Math.floor(performance.now());
-      dueAtMs = nowMs + ASK_EVERY_MS;
+      dueAtMs = nowMs + PEER_POLL_INTERVAL_MS;
       // A wrong clock doesn't become right when one of the hosts that outvoted it goes away.
       if (findClockProblem() === undefined) pruneAnswers(readings, READING_MAX_AGE_MS);
       pruneAnswers(siblings, EVIDENCE_MAX_AGE_MS);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createRule } from './rule.ts';
+import { createFitnessEvaluator } from './rule.ts';
 
 /** Returns a function that feeds a rule one kind of look for some seconds, and returns its verdicts as letters. */
 function createRoundRunner() {
-  const evaluate = createRule();
+  const evaluate = createFitnessEvaluator();
   let atMs = 0;
   return (rounds: number, { fails = false, hasFitPeer = true, everyMs = 1000 } = {}): string =>
     Array.from({ length: rounds }, () => {

@@ -1,5 +1,5 @@
 /** One round of checks. Times are on the process's monotonic clock. */
-export type Look = {
+export type FitnessSample = {
   atMs: number;
   /** Why the process cannot work, if a check failed. */
   fault: string | undefined;
@@ -7,7 +7,7 @@ export type Look = {
   hasFitPeer: boolean;
 };
 
-export type Verdict = {
+export type FitnessVerdict = {
   /** The fault that has persisted. It stays set until the checks have passed for a while. */
   fault: string | undefined;
   standsDown: boolean;
@@ -23,8 +23,8 @@ const MIN_PEER_ROUNDS = 2;
 const RECOVERY = { firstMs: 10_000, maxMs: 40_000, forgetMs: 600_000 };
 
 /** Returns a function that decides, look by look, whether a process should leave its work to others. */
-export function createRule(): (sample: Look) => Verdict {
-  let verdict: Verdict = { fault: undefined, standsDown: false };
+export function createFitnessEvaluator(): (sample: FitnessSample) => FitnessVerdict {
+  let verdict: FitnessVerdict = { fault: undefined, standsDown: false };
   let trackChecks = createStreakTracker();
   const trackPeers = createStreakTracker();
   let sampledAtMs = Number.NEGATIVE_INFINITY;

@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Backoff, backoffMs } from '../backoff.ts';
+import { type Backoff, computeBackoffMs } from '../backoff.ts';
 import type { Flow } from '../flow.ts';
 import { createRateLimiter } from '../rate-limiter.ts';
-import { holdLease, type LeaseTerms } from './lease.ts';
+import { holdLease, type JobLeaseOptions } from './lease.ts';
 
 /** Background work that a service runs in rounds. All times are in milliseconds. */
 export type Job = {
@@ -13,12 +13,12 @@ export type Job = {
   /** Checked before each round and before taking the lease. Returning false skips the round. */
   when?(): boolean | Promise<boolean>;
   /** Held during each round. While another process has it, the round is skipped. */
-  lease?: LeaseTerms;
-  run(round: Round): NextRound | Promise<NextRound>;
+  lease?: JobLeaseOptions;
+  run(round: JobRound): NextRound | Promise<NextRound>;
   /** The pause after a failed round. Defaults to `everyMs`, or to one second if that isn't set. */
   backoff?: Backoff;
   /** Logs a failed round. Calls are limited to a burst of five, then two per minute. */
-  logFailure?(error: unknown, failure: Failure): void;
+  logFailure?(error: unknown, failure: JobFailure): void;
   /** Log only once for each run of consecutive failures. */
   logsOnce?: boolean;
   /** Called for every round that threw, to count it in a metric. */
@@ -31,7 +31,7 @@ export type Job = {
   stopsLast?: boolean;
 };
 
-export type Round = {
+export type JobRound = {
   /** Aborted when the job is stopped or loses its lease. */
   signal: AbortSignal;
   /**
@@ -45,7 +45,7 @@ export type Round = {
 // biome-ignore lint/suspicious/noConfusingVoidType: most rounds return nothing
 export type NextRound = 'more' | { pauseMs: number } | void;
 
-export type Failure = { inARow: number; retryInMs: number };
+export type JobFailure = { inARow: number; retryInMs: number };
 
 /** Disposing of a job stops it. A job never keeps the process alive. */
 export type RunningJob = AsyncDisposable & {
@@ -106,7 +106,7 @@ export function startJob(job: Job): RunningJob {
         // A round that was interrupted by `stop` doesn't count as a failure.
         if (signal.aborted) break;
         consecutiveFailures += 1;
-        const retryInMs = backoffMs(consecutiveFailures, backoff);
+        const retryInMs = computeBackoffMs(consecutiveFailures, backoff);
         report(error, { inARow: consecutiveFailures, retryInMs }, performance.now() - startedAtMs);
         await waitForNextRound(retryInMs, false);
       }
@@ -158,7 +158,7 @@ async function runRound(job: Job, signal: AbortSignal): Promise<NextRound> {
   return await job.run({ signal: AbortSignal.any([signal, lease.lost]), checkLease: lease.check });
 }
 
-function createReporter(job: Job): (error: unknown, failure: Failure, tookMs?: number) => void {
+function createReporter(job: Job): (error: unknown, failure: JobFailure, tookMs?: number) => void {
   const logLimiter = createRateLimiter(FAILURE_LOG_RATE);
   let isStreakLogged = false;
   return (error, failure, tookMs) => {

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { pause, untilAborted } from '../scheduling.ts';
+import { pause, waitForAbort } from '../scheduling.ts';
 
 /**
  * A store that grants each lease to one holder at a time. `Grant` is what the holder gets back, such as a fencing
@@ -12,7 +12,7 @@ export type LeaseStore<Grant = unknown> = {
   releaseLease(name: string, holder: string): Promise<void>;
 };
 
-export type LeaseTerms<Grant = unknown> = {
+export type JobLeaseOptions<Grant = unknown> = {
   store: LeaseStore<Grant>;
   name: string;
   /** How long other processes must wait for the lease if its holder is killed. */
@@ -35,7 +35,7 @@ export type Lease<Grant> = {
   release(): Promise<void>;
 };
 
-export function createLease<Grant>(options: LeaseTerms<Grant>): Lease<Grant> {
+export function createLease<Grant>(options: JobLeaseOptions<Grant>): Lease<Grant> {
   const { store, name, ttlMs, holder = randomUUID() } = options;
   let expiresAtMs = 0;
   return {
@@ -74,7 +74,7 @@ export type HeldLease = AsyncDisposable & {
  * @returns undefined while another process holds it
  * @throws whatever the store throws
  */
-export async function holdLease(options: LeaseTerms): Promise<HeldLease | undefined> {
+export async function holdLease(options: JobLeaseOptions): Promise<HeldLease | undefined> {
   const lease = createLease(options);
   if ((await lease.acquire()) === undefined) return undefined;
   const lost = new AbortController();
@@ -106,7 +106,7 @@ export async function holdLease(options: LeaseTerms): Promise<HeldLease | undefi
     },
     async [Symbol.asyncDispose]() {
       disposed.abort();
-      await Promise.race([renewing.then(lease.release), untilAborted(lost.signal)]);
+      await Promise.race([renewing.then(lease.release), waitForAbort(lost.signal)]);
       clearTimeout(expiry);
     },
   };

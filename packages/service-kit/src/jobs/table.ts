@@ -1,5 +1,5 @@
 import type { Flows } from '../flow.ts';
-import { untilAborted } from '../scheduling.ts';
+import { waitForAbort } from '../scheduling.ts';
 import { type Job, type RunningJob, startJob } from './job.ts';
 
 export type JobTable = Readonly<Record<string, Job>>;
@@ -34,7 +34,7 @@ export function startJobs<Table extends JobTable>(
  * @param onStarted gets the jobs, in order to wake them
  * @throws the first failure, after all of them have stopped
  */
-export async function runTogether<Name extends string>(
+export async function runJobsTogether<Name extends string>(
   table: Readonly<Record<Name, Omit<Job, 'logFailure'>>>,
   signal: AbortSignal,
   onStarted?: (jobs: Readonly<Record<Name, RunningJob>>) => void,
@@ -44,6 +44,6 @@ export async function runTogether<Name extends string>(
   const jobs = Object.entries<Job>(table).map(([name, job]) => [name, { ...job, logFailure }] as const);
   await using running = startJobs(Object.fromEntries<Job>(jobs) as Record<Name, Job>);
   onStarted?.(running);
-  await untilAborted(AbortSignal.any([signal, failed.signal]));
+  await waitForAbort(AbortSignal.any([signal, failed.signal]));
   failed.signal.throwIfAborted();
 }

@@ -3,12 +3,12 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync }
 import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { keepCopies } from './copies.ts';
+import { trackFileCopies } from './copies.ts';
 
 function writeAndTrack(file: string, content: string) {
   mkdirSync(path.dirname(file), { recursive: true });
   writeFileSync(file, content, { mode: 0o600 });
-  const [trackedFile] = keepCopies(() => [{ path: file, isPrivate: true, isIrreplaceable: true }])();
+  const [trackedFile] = trackFileCopies(() => [{ path: file, isPrivate: true, isIrreplaceable: true }])();
   assert.ok(trackedFile);
   assert.equal(trackedFile.findFault(), undefined);
   return trackedFile;

@@ -6,7 +6,7 @@ import { replaceFile } from '../replace-file.ts';
 import { wasReadPrivately } from '../secret.ts';
 import type { NeededFile } from './needed-files.ts';
 
-export type FileRule = {
+export type NeededFileRule = {
   path: string;
   /** The service refuses a file that other users can read. This is implied if `readPrivateFile` read it. */
   isPrivate?: boolean;
@@ -29,13 +29,13 @@ export const checkJson = (content: Buffer): undefined => void JSON.parse(String(
 type FileCopies = {
   (): NeededFile[];
   /** Looks at one file now, so that its copy doesn't lag behind a change that this process has made. */
-  update(rule: FileRule): void;
+  update(rule: NeededFileRule): void;
 };
 
 /** Keeps the last good content of small files in memory. A file stays needed even if `list` no longer returns it. */
-export function keepCopies(list: () => readonly FileRule[]): FileCopies {
+export function trackFileCopies(list: () => readonly NeededFileRule[]): FileCopies {
   const files = new Map<string, NeededFile>();
-  const track = (rule: FileRule) => {
+  const track = (rule: NeededFileRule) => {
     const file = files.get(rule.path) ?? trackFile(rule, () => void files.delete(rule.path));
     files.set(rule.path, file);
     return file;
@@ -44,10 +44,10 @@ export function keepCopies(list: () => readonly FileRule[]): FileCopies {
     for (const rule of list()) track(rule);
     return [...files.values()];
   };
-  return Object.assign(listAll, { update: (rule: FileRule) => void track(rule).findFault() });
+  return Object.assign(listAll, { update: (rule: NeededFileRule) => void track(rule).findFault() });
 }
 
-function trackFile(rule: FileRule, forget: () => undefined): NeededFile {
+function trackFile(rule: NeededFileRule, forget: () => undefined): NeededFile {
   let copy: FileCopy | undefined;
   let spareDir: string | undefined;
   return {
@@ -84,7 +84,7 @@ function trackFile(rule: FileRule, forget: () => undefined): NeededFile {
 }
 
 /** @returns the file's current copy, or its fault */
-function inspectFile(rule: FileRule, previous: FileCopy | undefined): FileCopy | string {
+function inspectFile(rule: NeededFileRule, previous: FileCopy | undefined): FileCopy | string {
   try {
     const stat = statSync(rule.path);
     // Reading a pipe would block.

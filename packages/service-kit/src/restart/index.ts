@@ -1,2 +1,2 @@
-export { checkJson, type FileRule, keepCopies } from './copies.ts';
-export { listLostFiles, type NeededFile, needAtRestart } from './needed-files.ts';
+export { checkJson, type NeededFileRule, trackFileCopies } from './copies.ts';
+export { listLostFiles, type NeededFile, registerNeededFiles } from './needed-files.ts';

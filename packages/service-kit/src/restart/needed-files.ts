@@ -1,6 +1,6 @@
 // A process works from what it loaded at startup, so a lost file would go unnoticed until the next start.
 import { existsSync } from 'node:fs';
-import type { OwnVitals } from '@colonnade/contracts';
+import type { ServiceVitals } from '@colonnade/contracts';
 import { startJob } from '../jobs/job.ts';
 import type { Logger } from '../telemetry.ts';
 
@@ -24,12 +24,12 @@ const sources = new Set<Source>();
 let lostFiles: { path: string; fault: string }[] = [];
 
 /** Adds files to the regular check, which `runService` runs. If two sources list a path, the first one counts. */
-export function needAtRestart(source: Source): Disposable {
+export function registerNeededFiles(source: Source): Disposable {
   sources.add(source);
   return { [Symbol.dispose]: () => void sources.delete(source) };
 }
 
-export function listLostFiles(): OwnVitals['lost_files'] {
+export function listLostFiles(): ServiceVitals['lost_files'] {
   if (lostFiles.length === 0) return undefined;
   return { pid: process.pid, count: lostFiles.length, files: lostFiles.slice(0, MAX_LISTED) };
 }

@@ -1,8 +1,14 @@
 // Turns changes into text for people. The terminal, Markdown and the console only style it. Also runs in the browser.
 
-export { detailText, type Line } from './lines.ts';
+export { type DiffLine, formatDiffLine } from './lines.ts';
 export { withProtectedMinions } from './protections.ts';
-export { isRotation, verbOfVersion } from './verbs.ts';
-export { type ChangeView, inlineText, outlineOfEffect, type Sides, viewChange } from './view.ts';
-export { visibleName } from './visible.ts';
-export { describeCoverage, describeWho, FEW_MINIONS } from './who.ts';
+export { getVersionVerb, isRotation } from './verbs.ts';
+export {
+  buildChangeView,
+  type ChangeSides,
+  type ChangeView,
+  effectSideToOutline,
+  formatInlineChange,
+} from './view.ts';
+export { escapeName } from './visible.ts';
+export { describeAffectedMinions, describeCoverage, MAX_NAMED_MINIONS } from './who.ts';

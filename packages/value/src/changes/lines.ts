@@ -4,7 +4,7 @@ import { diffArrays } from 'diff';
  * One line of a diff. `text` has no invisible characters. A `note` is a remark about the value, and the other roles
  * quote it.
  */
-export type Line = {
+export type DiffLine = {
   role: 'removed' | 'added' | 'context' | 'note';
   text: string;
   /** The part of `text` that differs from the line it replaces or is replaced by. */
@@ -21,12 +21,12 @@ const CONTEXT_CHARS = 30;
 const SIGNS = { removed: '-', added: '+', context: ' ' } as const;
 
 /** Formats a line as plain text. The bar separates quoted text from notes, so that a value cannot imitate one. */
-export function detailText({ role, text }: Line): string {
+export function formatDiffLine({ role, text }: DiffLine): string {
   return role === 'note' ? `  ${text}` : `${SIGNS[role]} | ${text}`.trimEnd();
 }
 
 /** Compares two lists of escaped lines. It shortens only what both sides share, and never what changes. */
-export function diffLines(before: readonly string[], after: readonly string[]): Line[] {
+export function diffLines(before: readonly string[], after: readonly string[]): DiffLine[] {
   const hunks = findHunks(before, after);
   return hunks.flatMap(({ common, removed, added }, i) => [
     ...collapseContext(
@@ -34,8 +34,8 @@ export function diffLines(before: readonly string[], after: readonly string[]): 
       i === 0 ? 0 : CONTEXT_LINES,
       removed.length + added.length === 0 ? 0 : CONTEXT_LINES,
     ),
-    ...removed.map((text, index): Line => ({ role: 'removed', ...clipToDifference(text, added[index]) })),
-    ...added.map((text, index): Line => ({ role: 'added', ...clipToDifference(text, removed[index]) })),
+    ...removed.map((text, index): DiffLine => ({ role: 'removed', ...clipToDifference(text, added[index]) })),
+    ...added.map((text, index): DiffLine => ({ role: 'added', ...clipToDifference(text, removed[index]) })),
   ]);
 }
 
@@ -73,8 +73,8 @@ function measureCommonEnds(left: ArrayLike<string>, right: ArrayLike<string>): [
   return [start, end];
 }
 
-function collapseContext(lines: readonly string[], head: number, tail: number): Line[] {
-  const toContextLine = (text: string): Line => ({
+function collapseContext(lines: readonly string[], head: number, tail: number): DiffLine[] {
+  const toContextLine = (text: string): DiffLine => ({
     role: 'context',
     text: text.length > MAX_LINE_CHARS ? `${text.slice(0, alignToCodePoint(text, MAX_LINE_CHARS))}…` : text,
   });
@@ -87,7 +87,7 @@ function collapseContext(lines: readonly string[], head: number, tail: number): 
   ];
 }
 
-function clipToDifference(text: string, other: string | undefined): Omit<Line, 'role'> {
+function clipToDifference(text: string, other: string | undefined): Omit<DiffLine, 'role'> {
   if (other === undefined) return { text };
   const [prefixLength, suffixLength] = measureCommonEnds(text, other);
   const [start, end] = [

@@ -1,5 +1,5 @@
 import { valuesIdentical } from '../order.ts';
-import { withoutState } from '../outline/generated.ts';
+import { stripGeneratedState } from '../outline/generated.ts';
 import type { Value } from '../value.ts';
 
 type Version = { op: string; name: string; pillarenv: string; outline?: Value | undefined };
@@ -9,7 +9,7 @@ const VERBS: Readonly<Record<string, string>> = { create: 'created', delete: 'de
 /**
  * Describes a pillar's version in one word. The history itself records a rename as a move, and a rotation as an update.
  */
-export function verbOfVersion(version: Version, previous: Version | undefined): string {
+export function getVersionVerb(version: Version, previous: Version | undefined): string {
   const { op, pillarenv, outline } = version;
   if (op === 'move') return previous?.pillarenv === pillarenv ? 'renamed' : 'moved';
   return VERBS[op] ?? (isRotation(previous?.outline, outline) ? 'rotated' : 'changed');
@@ -18,5 +18,8 @@ export function verbOfVersion(version: Version, previous: Version | undefined): 
 /** Whether two outlines differ only in their generated values. */
 export function isRotation(before: Value | undefined, after: Value | undefined): boolean {
   if (before === undefined || after === undefined) return false;
-  return !valuesIdentical(before, after) && valuesIdentical(withoutState(before), withoutState(after));
+  return (
+    !valuesIdentical(before, after) &&
+    valuesIdentical(stripGeneratedState(before), stripGeneratedState(after))
+  );
 }

@@ -1,19 +1,27 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { objectOf } from '../order.ts';
-import { markerOf, withState } from '../outline/index.ts';
+import { toOrderedObject } from '../order.ts';
+import { buildGenerateMarker, createMarker } from '../outline/index.ts';
 import { parseValue } from '../parse.ts';
 import type { Value } from '../value.ts';
-import { describeWho, detailText, inlineText, verbOfVersion, viewChange } from './index.ts';
+import {
+  buildChangeView,
+  describeAffectedMinions,
+  formatDiffLine,
+  formatInlineChange,
+  getVersionVerb,
+} from './index.ts';
 
 function renderChange(before: Value | undefined, after: Value | undefined): string[] {
-  const view = viewChange({ before, after });
-  return [inlineText(view), ...(view.inline ? [] : view.lines.map(detailText))].filter((line) => line !== '');
+  const view = buildChangeView({ before, after });
+  return [formatInlineChange(view), ...(view.inline ? [] : view.lines.map(formatDiffLine))].filter(
+    (line) => line !== '',
+  );
 }
 
 const TEXT = Array.from({ length: 40 }, (_, i) => `line ${i + 1}\n`).join('');
 const buildGenerated = (madeAt: string) =>
-  withState(objectOf([['type', 'password']]), objectOf([['made_at', madeAt]]));
+  buildGenerateMarker(toOrderedObject([['type', 'password']]), toOrderedObject([['made_at', madeAt]]));
 
 test('a long text shows the changed line with its context, also inside a template or a mapping', () => {
   const edited = TEXT.replace('line 30', 'line thirty');
@@ -24,7 +32,9 @@ test('a long text shows the changed line with its context, also inside a templat
     ...['  | line 31', '  | line 32', '  | line 33'],
     '  … 7 unchanged lines',
   ]);
-  assert.ok(renderChange(markerOf('!text', TEXT), markerOf('!text', edited)).includes('+ | line thirty'));
+  assert.ok(
+    renderChange(createMarker('!text', TEXT), createMarker('!text', edited)).includes('+ | line thirty'),
+  );
   assert.deepEqual(
     renderChange(undefined, parseValue('{"conf":"a\\n b\\n","ports":[80,{"tls":true,"name":"the shop"}]}')),
     [
@@ -67,12 +77,14 @@ test('reordered keys are named, without hiding other changes', () => {
 });
 
 test('secrets are described, and a draft of one is never printed', () => {
-  assert.deepEqual(renderChange(markerOf('!sealed', 'a'), markerOf('!sealed', 'b')), ['(secret replaced)']);
+  assert.deepEqual(renderChange(createMarker('!sealed', 'a'), createMarker('!sealed', 'b')), [
+    '(secret replaced)',
+  ]);
   assert.deepEqual(renderChange(buildGenerated('Monday'), buildGenerated('Friday')), [
     '(generated value rotated)',
   ]);
-  assert.deepEqual(renderChange(1n, [markerOf('!secret', TEXT)]), ['1 -> [!secret]']);
-  assert.doesNotMatch(renderChange(TEXT.toUpperCase(), [markerOf('!secret', TEXT)]).join(), /line/u);
+  assert.deepEqual(renderChange(1n, [createMarker('!secret', TEXT)]), ['1 -> [!secret]']);
+  assert.doesNotMatch(renderChange(TEXT.toUpperCase(), [createMarker('!secret', TEXT)]).join(), /line/u);
 });
 
 test('a version is described with its true verb', () => {
@@ -85,7 +97,7 @@ test('a version is described with its true verb', () => {
     { op: 'update', outline: 1n },
   ];
   assert.deepEqual(
-    versions.map((overrides) => verbOfVersion({ ...old, ...overrides }, old)),
+    versions.map((overrides) => getVersionVerb({ ...old, ...overrides }, old)),
     ['renamed', 'moved', 'restored', 'rotated', 'changed'],
   );
 });
@@ -93,12 +105,15 @@ test('a version is described with its true verb', () => {
 test('minions are named only if they are few or no collection fits', () => {
   const affected = { count: 80, minions: ['m/a', 'm/b', 'm/c', 'm/d'], new_minion: false };
   const shop = { id: 'shop', count: 70 };
-  assert.equal(describeWho(affected), '80 minions: m/a, m/b, m/c, …');
-  assert.equal(describeWho({ ...affected, all: true, new_minion: true }), 'all 80 minions; new minions');
-  assert.equal(describeWho({ ...affected, count: 70, collections: [shop] }), 'all 70 of shop');
+  assert.equal(describeAffectedMinions(affected), '80 minions: m/a, m/b, m/c, …');
   assert.equal(
-    describeWho({ ...affected, collections: [shop], others: 10 }),
+    describeAffectedMinions({ ...affected, all: true, new_minion: true }),
+    'all 80 minions; new minions',
+  );
+  assert.equal(describeAffectedMinions({ ...affected, count: 70, collections: [shop] }), 'all 70 of shop');
+  assert.equal(
+    describeAffectedMinions({ ...affected, collections: [shop], others: 10 }),
     '80 minions: all 70 of shop and 10 more',
   );
-  assert.equal(describeWho({ ...affected, count: 1, minions: ['m/a'], all: true }), 'm/a');
+  assert.equal(describeAffectedMinions({ ...affected, count: 1, minions: ['m/a'], all: true }), 'm/a');
 });

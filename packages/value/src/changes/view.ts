@@ -1,21 +1,28 @@
 import { diffArrays } from 'diff';
-import { entriesOf, keysOf, objectOf, valuesIdentical } from '../order.ts';
-import { markersIn } from '../outline/fields.ts';
-import { isScalarTag, outlineOf, plainOf, tagOf } from '../outline/markers.ts';
+import { orderedEntries, orderedKeys, toOrderedObject, valuesIdentical } from '../order.ts';
+import { listMarkers } from '../outline/fields.ts';
+import { getMarkerTag, isScalarTag, outlineToValue, valueToOutline } from '../outline/markers.ts';
 import type { Value, ValueObject } from '../value.ts';
-import { hasFields, isMultiline, keyText, layOut, oneLine, textLines } from './layout.ts';
-import { diffLines, type Line } from './lines.ts';
+import {
+  formatKey,
+  formatOneLine,
+  formatOutlineLines,
+  hasFields,
+  isMultiline,
+  toEscapedLines,
+} from './layout.ts';
+import { type DiffLine, diffLines } from './lines.ts';
 import { isRotation } from './verbs.ts';
 import { describeLookalikes } from './visible.ts';
 
 /** Two outlines. An addition has no `before`, and a removal has no `after`. */
-export type Sides = { before?: Value | undefined; after?: Value | undefined };
+export type ChangeSides = { before?: Value | undefined; after?: Value | undefined };
 
 export type ChangeView = {
   /** Both sides, if each is short enough to share a line with its path. */
   inline?: { before: string | undefined; after: string | undefined };
   /** A diff of the two sides. Empty if the note says everything. */
-  lines: Line[];
+  lines: DiffLine[];
   /** A remark that the two sides cannot convey, such as `secret replaced` or the keys that moved. */
   note?: string | undefined;
 };
@@ -25,16 +32,19 @@ const MAX_LISTED_KEYS = 10;
 const MAX_MOVES = 200;
 
 /** Describes a change to one value. If the sides differ at all, the view shows how. */
-export function viewChange({ before, after }: Sides): ChangeView {
+export function buildChangeView({ before, after }: ChangeSides): ChangeView {
   if (before === undefined || after === undefined) return buildSidesView(before, after);
   if (valuesIdentical(before, after)) return { lines: [] };
-  if (tagOf(before) === '!sealed' && tagOf(after) === '!sealed')
+  if (getMarkerTag(before) === '!sealed' && getMarkerTag(after) === '!sealed')
     return { lines: [], note: 'secret replaced' };
-  if (oneLine(before) === oneLine(after))
+  if (formatOneLine(before) === formatOneLine(after))
     return { lines: [], note: isRotation(before, after) ? 'generated value rotated' : 'secret replaced' };
   const moved = hasFields(before) && hasFields(after) ? findMovedKeys(before, after) : undefined;
   if (moved === undefined)
-    return { ...buildSidesView(before, after), note: describeLookalikes(oneLine(before), oneLine(after)) };
+    return {
+      ...buildSidesView(before, after),
+      note: describeLookalikes(formatOneLine(before), formatOneLine(after)),
+    };
   const suffix =
     moved.keys.length > MAX_LISTED_KEYS ? ` and ${moved.keys.length - MAX_LISTED_KEYS} more` : '';
   const note = `keys reordered: ${moved.keys.slice(0, MAX_LISTED_KEYS).join(', ')}${suffix}`;
@@ -45,7 +55,7 @@ export function viewChange({ before, after }: Sides): ChangeView {
 }
 
 /** Formats what fits beside the path: `16 -> 32`, the note, or nothing. Without `inline`, show `lines` below it. */
-export function inlineText({ inline, note }: ChangeView): string {
+export function formatInlineChange({ inline, note }: ChangeView): string {
   const sides = [inline?.before, inline?.after].filter((side) => side !== undefined).join(' -> ');
   return note === undefined ? sides : `${sides} (${note})`.trimStart();
 }
@@ -54,16 +64,17 @@ export function inlineText({ inline, note }: ChangeView): string {
  * Converts one side of an effect to an outline. It is a plain value, unless it has numeric keys, bytes or large
  * integers.
  */
-export function outlineOfEffect(side: Value | undefined): Value | undefined {
+export function effectSideToOutline(side: Value | undefined): Value | undefined {
   if (side === undefined) return undefined;
-  const isOutline = plainOf(side) === undefined && markersIn(side).every(({ tag }) => isScalarTag(tag));
-  return isOutline ? side : outlineOf(side);
+  const isOutline =
+    outlineToValue(side) === undefined && listMarkers(side).every(({ tag }) => isScalarTag(tag));
+  return isOutline ? side : valueToOutline(side);
 }
 
 function buildSidesView(before: Value | undefined, after: Value | undefined): ChangeView {
   const sides = [before, after];
   const lines = diffLines(...formatSides(before, after));
-  const [oldText, newText] = sides.map((side) => (side === undefined ? undefined : oneLine(side)));
+  const [oldText, newText] = sides.map((side) => (side === undefined ? undefined : formatOneLine(side)));
   const isShort =
     Math.max(oldText?.length ?? 0, newText?.length ?? 0) <= MAX_INLINE_CHARS && !sides.some(isMultiline);
   return isShort ? { inline: { before: oldText, after: newText }, lines } : { lines };
@@ -72,12 +83,12 @@ function buildSidesView(before: Value | undefined, after: Value | undefined): Ch
 /** Strings lose their quotes only if they cannot be mistaken for another type. */
 function formatSides(before: Value | undefined, after: Value | undefined): [string[], string[]] {
   const formatSingleSide = (side: Value | undefined) =>
-    side === undefined ? [] : isMultiline(side) ? textLines(side) : layOut(side);
+    side === undefined ? [] : isMultiline(side) ? toEscapedLines(side) : formatOutlineLines(side);
   if (before === undefined || after === undefined) return [formatSingleSide(before), formatSingleSide(after)];
   if (typeof before !== 'string' || typeof after !== 'string' || before === '' || after === '')
-    return [layOut(before), layOut(after)];
+    return [formatOutlineLines(before), formatOutlineLines(after)];
   // Show a final newline only if the other side has none.
-  const toLines = (text: string, other: string) => textLines(text, !other.endsWith('\n'));
+  const toLines = (text: string, other: string) => toEscapedLines(text, !other.endsWith('\n'));
   return [toLines(before, after), toLines(after, before)];
 }
 
@@ -86,8 +97,8 @@ function findMovedKeys(
   before: ValueObject,
   after: ValueObject,
 ): { keys: string[]; sorted: Value } | undefined {
-  const oldKeys = keysOf(before).filter((key) => Object.hasOwn(after, key));
-  const newKeys = keysOf(after).filter((key) => Object.hasOwn(before, key));
+  const oldKeys = orderedKeys(before).filter((key) => Object.hasOwn(after, key));
+  const newKeys = orderedKeys(after).filter((key) => Object.hasOwn(before, key));
   const displaced = newKeys.filter((key, i) => key !== oldKeys[i]);
   if (displaced.length === 0) return undefined;
   const changes = diffArrays(oldKeys, newKeys, { maxEditLength: MAX_MOVES });
@@ -96,8 +107,10 @@ function findMovedKeys(
   const getPosition = (key: string) => positions.get(key) ?? newKeys.length;
   const describe = (key: string) => {
     const previous = newKeys[getPosition(key) - 1];
-    return `${keyText(key)} is now ${previous === undefined ? 'first' : `after ${keyText(previous)}`}`;
+    return `${formatKey(key)} is now ${previous === undefined ? 'first' : `after ${formatKey(previous)}`}`;
   };
-  const sorted = objectOf(entriesOf(before).toSorted(([a], [b]) => getPosition(a) - getPosition(b)));
+  const sorted = toOrderedObject(
+    orderedEntries(before).toSorted(([a], [b]) => getPosition(a) - getPosition(b)),
+  );
   return { keys: moved.map(describe), sorted };
 }

@@ -15,20 +15,20 @@ const LOOKALIKE = /[\p{Script=Cyrillic}\p{Script=Greek}\p{P}\p{S}]/u;
 const toEscape = (character: string) => SHORT_ESCAPES[character] ?? escapeCharacter(character);
 
 /** Escapes the invisible characters in text whose strings are quoted as in JSON. */
-export function visibleJson(text: string): string {
+export function escapeJsonForDisplay(text: string): string {
   return text.replaceAll(INVISIBLE_IN_QUOTES, toEscape);
 }
 
 /** Escapes one line of unquoted text, so that no two different lines give the same result. */
-export function visibleLine(line: string): string {
+export function escapeLine(line: string): string {
   return line.replaceAll(INVISIBLE_IN_TEXT, (match, backslashes?: string, next?: string) =>
     backslashes === undefined ? toEscape(match) : match.repeat(next === undefined ? 1 : 2),
   );
 }
 
 /** Escapes a name or a path, including a space at either end. */
-export function visibleName(name: string): string {
-  return visibleJson(name).replaceAll(/^ | $/gu, toEscape);
+export function escapeName(name: string): string {
+  return escapeJsonForDisplay(name).replaceAll(/^ | $/gu, toEscape);
 }
 
 /** If two different strings probably look the same, names the first pair of characters in which they differ. */

@@ -1,4 +1,4 @@
-import { visibleName } from './visible.ts';
+import { escapeName } from './visible.ts';
 
 /** The minions that an effect applies to. */
 type AffectedMinions = {
@@ -14,21 +14,21 @@ type AffectedMinions = {
 };
 
 /** Up to this many minions are described by their names. */
-export const FEW_MINIONS = 3;
+export const MAX_NAMED_MINIONS = 3;
 
 /**
  * Describes minions by their collections, as in `all 80 of prod-shop`. Falls back to their names if there are only a
  * few, or if no collection fits.
  */
-export function describeWho(affected: AffectedMinions): string {
+export function describeAffectedMinions(affected: AffectedMinions): string {
   const parts = [describeExisting(affected), affected.new_minion ? 'new minions' : ''];
   return parts.filter((part) => part !== '').join('; ');
 }
 
 function describeExisting(affected: AffectedMinions): string {
   const { count, minions } = affected;
-  const names = minions.slice(0, FEW_MINIONS).map(visibleName).join(', ');
-  return describeCoverage(affected) ?? (count > FEW_MINIONS ? `${count} minions: ${names}, …` : names);
+  const names = minions.slice(0, MAX_NAMED_MINIONS).map(escapeName).join(', ');
+  return describeCoverage(affected) ?? (count > MAX_NAMED_MINIONS ? `${count} minions: ${names}, …` : names);
 }
 
 /** Returns undefined if the minions are better described by their names. */
@@ -38,12 +38,12 @@ export function describeCoverage({
   collections = [],
   others = 0,
 }: AffectedMinions): string | undefined {
-  if (count <= FEW_MINIONS) return undefined;
+  if (count <= MAX_NAMED_MINIONS) return undefined;
   if (all) return `all ${count} minions`;
   if (collections.length === 0) return undefined;
   const collectionList = collections
     .map(({ id, count: size }) =>
-      size > 2 ? `all ${size} of ${visibleName(id)}` : `${size} in ${visibleName(id)} (all)`,
+      size > 2 ? `all ${size} of ${escapeName(id)}` : `${size} in ${escapeName(id)} (all)`,
     )
     .join(', ');
   if (collections.length === 1 && others === 0) return collectionList;

@@ -1,8 +1,17 @@
 import { ValueError } from '../errors.ts';
 import { fitsInt64, isMapping, type Value, type ValueObject } from '../value.ts';
-import { referencesOf } from './fields.ts';
-import { FIELD_ID, isScalarTag, isTag, readInteger, readKey, TAGS, type Tag, tagOf } from './markers.ts';
-import { type Step, showPath } from './paths.ts';
+import { listMarkerReferences } from './fields.ts';
+import {
+  decodeOutlineKey,
+  FIELD_ID,
+  getMarkerTag,
+  isScalarTag,
+  isTag,
+  MARKER_TAGS,
+  type MarkerTag,
+  parseSaltInteger,
+} from './markers.ts';
+import { describeFieldPath, type PathStep } from './paths.ts';
 
 const STATE_DEPTH = 4;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/u;
@@ -13,8 +22,8 @@ const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/u;
  * @throws ValueError that names the path, but never a value
  */
 export function checkOutline(outline: Value, maxDepth: number): void {
-  const path: Step[] = [];
-  const visit = (step: Step, value: Value): void => {
+  const path: PathStep[] = [];
+  const visit = (step: PathStep, value: Value): void => {
     path.push(step);
     check(value);
     path.pop();
@@ -24,7 +33,7 @@ export function checkOutline(outline: Value, maxDepth: number): void {
     const tag = Array.isArray(value) ? undefined : Object.keys(value).find(isTag);
     const problem =
       tag === undefined ? findContainerProblem(value) : findMarkerProblem(value as ValueObject, tag, path);
-    if (problem !== undefined) throw new ValueError('syntax', `${showPath(path)}: ${problem}`);
+    if (problem !== undefined) throw new ValueError('syntax', `${describeFieldPath(path)}: ${problem}`);
     if (tag !== undefined) return;
     if (path.length >= maxDepth) throw new ValueError('too_deep', `nested deeper than ${maxDepth}`);
     for (const [step, member] of Array.isArray(value) ? value.entries() : Object.entries(value))
@@ -34,19 +43,23 @@ export function checkOutline(outline: Value, maxDepth: number): void {
 }
 
 function findContainerProblem(container: Value[] | ValueObject): string | undefined {
-  if (Array.isArray(container) || Object.keys(container).every((key) => readKey(key) !== undefined))
+  if (Array.isArray(container) || Object.keys(container).every((key) => decodeOutlineKey(key) !== undefined))
     return undefined;
-  return `a key begins with "!" but is not one of ${TAGS.join(', ')}; double the "!" for an ordinary key`;
+  return `a key begins with "!" but is not one of ${MARKER_TAGS.join(', ')}; double the "!" for an ordinary key`;
 }
 
-function findMarkerProblem(marker: ValueObject, tag: Tag, path: readonly Step[]): string | undefined {
+function findMarkerProblem(
+  marker: ValueObject,
+  tag: MarkerTag,
+  path: readonly PathStep[],
+): string | undefined {
   if (Object.keys(marker).length > 1) return `${tag} must be the only key of its mapping`;
   const content = marker[tag] as Value;
   switch (tag) {
     case '!secret':
       if (typeof content !== 'object' || content === null) return undefined;
-      return isScalarTag(tagOf(content))
-        ? findMarkerProblem(content as ValueObject, tagOf(content) as Tag, path)
+      return isScalarTag(getMarkerTag(content))
+        ? findMarkerProblem(content as ValueObject, getMarkerTag(content) as MarkerTag, path)
         : '!secret takes one string, number or boolean; mark each field of a mapping or list';
     case '!sealed':
       return typeof content === 'string' && FIELD_ID.test(content)
@@ -68,7 +81,7 @@ function findMarkerProblem(marker: ValueObject, tag: Tag, path: readonly Step[])
         ? undefined
         : '!binary takes standard base64';
     case '!int': {
-      const integer = typeof content === 'string' ? readInteger(content) : undefined;
+      const integer = typeof content === 'string' ? parseSaltInteger(content) : undefined;
       return integer === undefined || fitsInt64(integer)
         ? '!int takes the digits of an integer from 2^63 to 2^64-1, as a string'
         : undefined;
@@ -78,11 +91,11 @@ function findMarkerProblem(marker: ValueObject, tag: Tag, path: readonly Step[])
   }
 }
 
-function findReferenceProblem(marker: ValueObject, tag: Tag): string | undefined {
+function findReferenceProblem(marker: ValueObject, tag: MarkerTag): string | undefined {
   if (typeof marker[tag] !== 'string')
     return `${tag} takes ${tag.endsWith('ref') ? 'a path such as db:host' : 'text'}`;
   try {
-    referencesOf(marker);
+    listMarkerReferences(marker);
     return undefined;
   } catch (error) {
     if (error instanceof ValueError) return error.message;

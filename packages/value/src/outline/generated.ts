@@ -1,7 +1,7 @@
-import { entriesOf, objectOf } from '../order.ts';
+import { orderedEntries, toOrderedObject } from '../order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
-import { type FoundMarker, mapMarkers, markersIn } from './fields.ts';
-import { contentOf, FIELD_ID, markerOf } from './markers.ts';
+import { type FoundMarker, listMarkers, mapMarkers } from './fields.ts';
+import { createMarker, FIELD_ID, getMarkerContent } from './markers.ts';
 
 /**
  * A `!generate` marker contains a recipe. Once stored, it also has a `state`, which only Colonnade writes. `state.id`
@@ -18,24 +18,26 @@ export function isGeneratedName(name: string): boolean {
 }
 
 /** The options of a `!generate`, without its state. */
-export function recipeOf(marker: ValueObject): ValueObject {
-  return objectOf(entriesOf(contentOf(marker) as ValueObject).filter(([key]) => key !== 'state'));
+export function getRecipe(marker: ValueObject): ValueObject {
+  return toOrderedObject(
+    orderedEntries(getMarkerContent(marker) as ValueObject).filter(([key]) => key !== 'state'),
+  );
 }
 
 /** Returns undefined if the marker hasn't been stored yet. */
-export function stateOf(marker: ValueObject): ValueObject | undefined {
-  const { state } = contentOf(marker) as ValueObject;
+export function getGeneratedState(marker: ValueObject): ValueObject | undefined {
+  const { state } = getMarkerContent(marker) as ValueObject;
   return isMapping(state) ? state : undefined;
 }
 
-export function withState(recipe: ValueObject, state: ValueObject): ValueObject {
-  return markerOf('!generate', objectOf([...entriesOf(recipe), ['state', state]]));
+export function buildGenerateMarker(recipe: ValueObject, state: ValueObject): ValueObject {
+  return createMarker('!generate', toOrderedObject([...orderedEntries(recipe), ['state', state]]));
 }
 
 /** Strips the state from each `!generate`, leaving the outline as a user would write it. */
-export function withoutState(outline: Value): Value {
+export function stripGeneratedState(outline: Value): Value {
   return mapMarkers(outline, ({ tag, marker }) =>
-    tag === '!generate' ? markerOf(tag, recipeOf(marker)) : marker,
+    tag === '!generate' ? createMarker(tag, getRecipe(marker)) : marker,
   );
 }
 
@@ -43,9 +45,9 @@ export function withoutState(outline: Value): Value {
  * Returns the name of the pillar that holds a minion's own value, or undefined if the value is shared or not stored
  * yet.
  */
-export function generatedNameOf(marker: ValueObject): string | undefined {
-  const id = stateOf(marker)?.id;
-  return (contentOf(marker) as ValueObject).per === 'minion' && typeof id === 'string'
+export function getGeneratedPillarName(marker: ValueObject): string | undefined {
+  const id = getGeneratedState(marker)?.id;
+  return (getMarkerContent(marker) as ValueObject).per === 'minion' && typeof id === 'string'
     ? `${GENERATED_PREFIX}${id}`
     : undefined;
 }
@@ -54,21 +56,21 @@ export function generatedNameOf(marker: ValueObject): string | undefined {
  * Returns the outline that a minion gets for a `!generate`, or undefined if nothing has been generated yet.
  * @param state the state of this marker, or of the minion's own value
  */
-export function generatedValueOf(marker: ValueObject, state = stateOf(marker)): Value | undefined {
+export function getGeneratedValue(marker: ValueObject, state = getGeneratedState(marker)): Value | undefined {
   const current = state?.current;
-  if (current === undefined || (contentOf(marker) as ValueObject).previous !== true) return current;
-  return objectOf([
+  if (current === undefined || (getMarkerContent(marker) as ValueObject).previous !== true) return current;
+  return toOrderedObject([
     ['current', current],
     ['previous', state?.previous ?? current],
   ]);
 }
 
 /** Lists every `!sealed` in an outline with its ID, including those inside generated values. */
-export function sealedIn(outline: Value): (FoundMarker & { id: string })[] {
-  return markersIn(outline).flatMap((entry) => {
-    if (entry.tag === '!sealed') return [{ ...entry, id: contentOf(entry.marker) as string }];
+export function listSealedFields(outline: Value): (FoundMarker & { id: string })[] {
+  return listMarkers(outline).flatMap((entry) => {
+    if (entry.tag === '!sealed') return [{ ...entry, id: getMarkerContent(entry.marker) as string }];
     if (entry.tag !== '!generate') return [];
-    return sealedIn(stateOf(entry.marker) ?? null).map((inner) => ({
+    return listSealedFields(getGeneratedState(entry.marker) ?? null).map((inner) => ({
       ...inner,
       path: [...entry.path, entry.tag, ...inner.path],
     }));

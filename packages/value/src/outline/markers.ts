@@ -1,4 +1,4 @@
-import { entriesOf, objectOf } from '../order.ts';
+import { orderedEntries, toOrderedObject } from '../order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
 
 /**
@@ -13,7 +13,7 @@ export type ReferenceTag = (typeof REFERENCE_TAGS)[number];
 /** Scalars that JSON lacks: bytes (as base64) and integers from 2^63 to 2^64-1 (as digits). */
 const SCALAR_TAGS = ['!binary', '!int'] as const;
 
-export const TAGS = [
+export const MARKER_TAGS = [
   '!secret',
   '!sealed',
   '!generate',
@@ -21,93 +21,97 @@ export const TAGS = [
   ...REFERENCE_TAGS,
   ...SCALAR_TAGS,
 ] as const;
-export type Tag = (typeof TAGS)[number];
+export type MarkerTag = (typeof MARKER_TAGS)[number];
 
 /** The ID format for secret fields and recipes. */
 export const FIELD_ID = /^[0-9a-f]{12}$/u;
 
 const NUMBER_KEY_PREFIX = '!int ';
-const KNOWN_TAGS: ReadonlySet<string> = new Set(TAGS);
+const KNOWN_TAGS: ReadonlySet<string> = new Set(MARKER_TAGS);
 
 /** Returns a marker's tag, or undefined for any other value. */
-export function tagOf(value: Value | undefined): Tag | undefined {
+export function getMarkerTag(value: Value | undefined): MarkerTag | undefined {
   if (!isMapping(value)) return undefined;
   // In a validated outline, a tag is its mapping's only key. Probe for each tag, because reading the first key would
   // list all keys of a large mapping.
-  for (const tag of TAGS) if (Object.hasOwn(value, tag)) return tag;
+  for (const tag of MARKER_TAGS) if (Object.hasOwn(value, tag)) return tag;
   return undefined;
 }
 
-export function isTag(key: string): key is Tag {
+export function isTag(key: string): key is MarkerTag {
   return KNOWN_TAGS.has(key);
 }
 
 export function isMarker(value: Value | undefined): value is ValueObject {
-  return tagOf(value) !== undefined;
+  return getMarkerTag(value) !== undefined;
 }
 
-export function isReferenceTag(tag: Tag | undefined): tag is ReferenceTag {
+export function isReferenceTag(tag: MarkerTag | undefined): tag is ReferenceTag {
   return REFERENCE_TAGS.some((candidate) => candidate === tag);
 }
 
-export function isScalarTag(tag: Tag | undefined): boolean {
+export function isScalarTag(tag: MarkerTag | undefined): boolean {
   return tag === '!binary' || tag === '!int';
 }
 
-export function markerOf(tag: Tag, content: Value): ValueObject {
-  return objectOf([[tag, content]]);
+export function createMarker(tag: MarkerTag, content: Value): ValueObject {
+  return toOrderedObject([[tag, content]]);
 }
 
-export function contentOf(marker: ValueObject): Value {
-  return marker[tagOf(marker) ?? ''] ?? null;
+export function getMarkerContent(marker: ValueObject): Value {
+  return marker[getMarkerTag(marker) ?? ''] ?? null;
 }
 
 /** Encodes a string or number as an outline key. */
-export function writeKey(key: string | bigint): string {
+export function encodeOutlineKey(key: string | bigint): string {
   if (typeof key === 'bigint') return `${NUMBER_KEY_PREFIX}${key}`;
   return key.startsWith('!') ? `!${key}` : key;
 }
 
 /** Decodes an outline key to a string or number. Returns undefined for a tag or an invalid key. */
-export function readKey(key: string): string | bigint | undefined {
+export function decodeOutlineKey(key: string): string | bigint | undefined {
   if (!key.startsWith('!')) return key;
   if (key.startsWith('!!')) return key.slice(1);
-  return key.startsWith(NUMBER_KEY_PREFIX) ? readInteger(key.slice(NUMBER_KEY_PREFIX.length)) : undefined;
+  return key.startsWith(NUMBER_KEY_PREFIX)
+    ? parseSaltInteger(key.slice(NUMBER_KEY_PREFIX.length))
+    : undefined;
 }
 
 /** Parses an integer in the range that Salt can deliver. A plus sign or leading zeros are not allowed. */
-export function readInteger(digits: string): bigint | undefined {
+export function parseSaltInteger(digits: string): bigint | undefined {
   if (!/^(?:0|-?[1-9][0-9]{0,19})$/u.test(digits)) return undefined;
   const integer = BigInt(digits);
   return integer >= -(2n ** 63n) && integer < 2n ** 64n ? integer : undefined;
 }
 
 /** Converts a plain value to an outline. Returns the same object unless a key begins with `!`. */
-export function outlineOf(plain: Value): Value {
+export function valueToOutline(plain: Value): Value {
   if (typeof plain !== 'object' || plain === null) return plain;
   if (Array.isArray(plain)) {
-    const items = plain.map(outlineOf);
+    const items = plain.map(valueToOutline);
     return items.every((item, i) => item === plain[i]) ? plain : items;
   }
-  const members = entriesOf(plain).map(([key, value]) => [writeKey(key), outlineOf(value)] as const);
+  const members = orderedEntries(plain).map(
+    ([key, value]) => [encodeOutlineKey(key), valueToOutline(value)] as const,
+  );
   return members.every(([key, value]) => !key.startsWith('!') && plain[key] === value)
     ? plain
-    : objectOf(members);
+    : toOrderedObject(members);
 }
 
 /** Converts an outline to a plain value. Returns undefined if it has a marker or a numeric key. */
-export function plainOf(outline: Value): Value | undefined {
+export function outlineToValue(outline: Value): Value | undefined {
   if (typeof outline !== 'object' || outline === null) return outline;
   if (Array.isArray(outline)) {
-    const items = outline.map(plainOf);
+    const items = outline.map(outlineToValue);
     return items.includes(undefined) ? undefined : (items as Value[]);
   }
   const members: [string, Value][] = [];
-  for (const [encodedKey, member] of entriesOf(outline)) {
-    const key = readKey(encodedKey);
-    const value = typeof key === 'string' ? plainOf(member) : undefined;
+  for (const [encodedKey, member] of orderedEntries(outline)) {
+    const key = decodeOutlineKey(encodedKey);
+    const value = typeof key === 'string' ? outlineToValue(member) : undefined;
     if (value === undefined) return undefined;
     members.push([key as string, value]);
   }
-  return objectOf(members);
+  return toOrderedObject(members);
 }

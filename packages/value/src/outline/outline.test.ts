@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { asOutlineYaml, orderedText, outlineToYaml, parseValue, readTyped } from '../index.ts';
+import { asOutlineYaml, outlineToYaml, parseUserInput, parseValue, stringifyOrdered } from '../index.ts';
 import {
+  canYieldSecret,
   checkOutline,
+  encodeOutlineKey,
   findField,
-  mayGiveSecret,
-  outlineOf,
+  formatFieldPath,
+  markScalarsSecret,
+  outlineToValue,
   parsePath,
-  parseText,
-  plainOf,
-  sealScalars,
+  parseTextTemplate,
   setField,
-  writeKey,
-  writePath,
+  valueToOutline,
 } from './index.ts';
 
-const read = (yaml: string) => readTyped(yaml, asOutlineYaml).value;
+const read = (yaml: string) => parseUserInput(yaml, asOutlineYaml).value;
 
 const YAML = `port: 5432
 password: !secret
@@ -40,7 +40,7 @@ const JSON_FORM =
   '"key":{"!binary":"i/8AAQ=="},"mask":{"!int":"18446744073709551615"}}';
 
 test('tags, numeric keys, bytes and large integers round-trip as markers', () => {
-  assert.equal(orderedText(read(YAML)), JSON_FORM);
+  assert.equal(stringifyOrdered(read(YAML)), JSON_FORM);
   checkOutline(read(YAML), 32);
   assert.equal(outlineToYaml(read(YAML)), YAML);
 });
@@ -49,9 +49,9 @@ test('any string round-trips after a tag', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const outline = { a: [{ '!secret': text }], b: { '!text': text } };
-      assert.equal(orderedText(read(outlineToYaml(outline))), orderedText(outline));
+      assert.equal(stringifyOrdered(read(outlineToYaml(outline))), stringifyOrdered(outline));
     }),
-    { numRuns: generatedCases(2000) },
+    { numRuns: getCaseCount(2000) },
   );
 });
 
@@ -81,9 +81,9 @@ test('rejects an invalid marker and names its path', () => {
 
 test('a plain value keeps keys that begin with "!"', () => {
   const plain = parseValue('{"!ref":"x","l":[{"!!":null}],"!int 5":1}');
-  checkOutline(outlineOf(plain), 32);
-  assert.deepEqual(plainOf(outlineOf(plain)), plain);
-  assert.equal(plainOf(read('5: a')), undefined);
+  checkOutline(valueToOutline(plain), 32);
+  assert.deepEqual(outlineToValue(valueToOutline(plain)), plain);
+  assert.equal(outlineToValue(read('5: a')), undefined);
 });
 
 test('a path can name any key, and distinguishes 6379 from "6379"', () => {
@@ -92,31 +92,38 @@ test('a path can name any key, and distinguishes 6379 from "6379"', () => {
     fc.string({ unit: fc.constantFrom(...":\\'}!-01a "), maxLength: 4 }),
   );
   fc.assert(
-    fc.property(fc.array(key.map(writeKey)), (keys) => assert.deepEqual(parsePath(writePath(keys)), keys)),
-    { numRuns: generatedCases(3000) },
+    fc.property(fc.array(key.map(encodeOutlineKey)), (keys) =>
+      assert.deepEqual(parsePath(formatFieldPath(keys)), keys),
+    ),
+    { numRuns: getCaseCount(3000) },
   );
   assert.equal(findField(read(YAML), parsePath('6379'))?.value, 'number');
   assert.equal(findField(read(YAML), parsePath("'6379'"))?.value, 'text');
   assert.equal(findField(parseValue('{"80":"only text"}'), parsePath('80'))?.value, 'only text');
-  assert.deepEqual(parseText(`$\${a} \${b\\:c:d}$`), ['${', 'a} ', { name: 'b:c', keys: ['d'] }, '$']);
+  assert.deepEqual(parseTextTemplate(`$\${a} \${b\\:c:d}$`), [
+    '${',
+    'a} ',
+    { name: 'b:c', keys: ['d'] },
+    '$',
+  ]);
 });
 
 test('sets a field in place, and marks each scalar as secret', () => {
   const users = read('users: [{name: a, pin: 1, note: null, host: !ref h}]');
   assert.equal(
-    orderedText(sealScalars(setField(users, parsePath('users:0:name'), 'b'))),
+    stringifyOrdered(markScalarsSecret(setField(users, parsePath('users:0:name'), 'b'))),
     '{"users":[{"name":{"!secret":"b"},"pin":{"!secret":1},"note":null,"host":{"!ref":"h"}}]}',
   );
   assert.throws(
     () => setField(users, parsePath('users:2:name'), 'b'),
     /users is a list with no position 2; .* 1 appends/u,
   );
-  assert.equal(orderedText(setField(read('[a]'), parsePath('1:name'), 'b')), '["a",{"name":"b"}]');
+  assert.equal(stringifyOrdered(setField(read('[a]'), parsePath('1:name'), 'b')), '["a",{"name":"b"}]');
   assert.throws(() => setField(users, parsePath('users:0:host:x'), 'b'), /users:0:host is a !ref/u);
 });
 
 test('only secret markers can yield a secret', () => {
-  const yieldsSecret = (tag: string) => mayGiveSecret({ a: [{ [tag]: 'x' }] });
+  const yieldsSecret = (tag: string) => canYieldSecret({ a: [{ [tag]: 'x' }] });
   for (const tag of ['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text'])
     assert.ok(yieldsSecret(tag), tag);
   for (const tag of ['!ref', '!text', 'secret']) assert.ok(!yieldsSecret(tag), tag);

@@ -1,7 +1,7 @@
 import { ValueError } from '../errors.ts';
 import { escapeInvisible } from '../invisible.ts';
 import { isMapping, type Value } from '../value.ts';
-import { isMarker, readInteger, readKey, writeKey } from './markers.ts';
+import { decodeOutlineKey, encodeOutlineKey, isMarker, parseSaltInteger } from './markers.ts';
 
 /**
  * A path joins keys with colons, as in Salt. `6379` is a numeric key or a list position, and `'6379'` is a string key.
@@ -9,13 +9,13 @@ import { isMarker, readInteger, readKey, writeKey } from './markers.ts';
  */
 
 /** A key of an outline, or a list position. */
-export type Step = string | number;
+export type PathStep = string | number;
 
 /** A pillar name and a path of outline keys within it. */
-export type Reference = { name: string; keys: readonly string[] };
+export type PillarReference = { name: string; keys: readonly string[] };
 
 /** Whether a reference names one of the minion's grains, as `colonnade:grains:site` does. */
-export function isGrainReference({ name, keys }: Reference): boolean {
+export function isGrainReference({ name, keys }: PillarReference): boolean {
   return name === 'colonnade' && keys[0] === 'grains';
 }
 
@@ -31,7 +31,7 @@ export function parsePath(path: string): string[] {
 }
 
 /** @throws ValueError */
-export function parseReference(path: string): Reference {
+export function parseReference(path: string): PillarReference {
   const [name = '', ...keys] = splitPath(path);
   return { name: unescapePart(name), keys: keys.map(partToKey) };
 }
@@ -50,7 +50,7 @@ function splitPath(path: string): string[] {
 }
 
 function partToKey(part: string): string {
-  return writeKey(readInteger(part) ?? QUOTED.exec(part)?.[1] ?? unescapePart(part));
+  return encodeOutlineKey(parseSaltInteger(part) ?? QUOTED.exec(part)?.[1] ?? unescapePart(part));
 }
 
 function unescapePart(part: string): string {
@@ -58,27 +58,27 @@ function unescapePart(part: string): string {
 }
 
 /** Formats a path as a user would write it. */
-export function writePath(steps: readonly Step[]): string {
+export function formatFieldPath(steps: readonly PathStep[]): string {
   return steps.map(formatStep).join(':');
 }
 
 /** Formats the path of a pillar's field as it appears in a reference. */
-export function writeReference(name: string, steps: readonly Step[] = []): string {
+export function formatReference(name: string, steps: readonly PathStep[] = []): string {
   return [escapePart(name), ...steps.map(formatStep)].join(':');
 }
 
 /** Formats a path for a message, escaping and truncating it. */
-export function showPath(steps: readonly Step[], name?: string): string {
-  const path = name === undefined ? writePath(steps) : writeReference(name, steps);
+export function describeFieldPath(steps: readonly PathStep[], name?: string): string {
+  const path = name === undefined ? formatFieldPath(steps) : formatReference(name, steps);
   return path === ''
     ? 'the value'
     : escapeInvisible(path.length > 200 ? `${path.slice(0, 200).toWellFormed()}…` : path);
 }
 
-function formatStep(step: Step): string {
-  const key = typeof step === 'number' ? step : (readKey(step) ?? step);
+function formatStep(step: PathStep): string {
+  const key = typeof step === 'number' ? step : (decodeOutlineKey(step) ?? step);
   if (typeof key !== 'string') return String(key);
-  if (key === '' || readInteger(key) !== undefined) return `'${key}'`;
+  if (key === '' || parseSaltInteger(key) !== undefined) return `'${key}'`;
   return QUOTED.test(key) ? `\\${key}` : escapePart(key);
 }
 
@@ -90,8 +90,8 @@ function escapePart(text: string): string {
  * Finds the member that a path key names. Because JSON has only string keys, a number falls back to the string key with
  * the same digits.
  */
-export function findStep(container: Value, key: string): Step | undefined {
-  const decodedKey = readKey(key);
+export function findStep(container: Value, key: string): PathStep | undefined {
+  const decodedKey = decodeOutlineKey(key);
   if (Array.isArray(container))
     return typeof decodedKey === 'bigint' && decodedKey >= 0n && decodedKey < container.length
       ? Number(decodedKey)
@@ -109,8 +109,8 @@ const PLACEHOLDER = /\$\$\{|\$\{((?:[^}\\]|\\.)*)(\}?)/gsu;
  * Splits a `!text` into literal strings and a reference for each `${PATH}`. `$${` is an escaped `${`.
  * @throws ValueError
  */
-export function parseText(text: string): (string | Reference)[] {
-  const pieces: (string | Reference)[] = [];
+export function parseTextTemplate(text: string): (string | PillarReference)[] {
+  const pieces: (string | PillarReference)[] = [];
   let end = 0;
   for (const { 0: match, 1: path, 2: brace, index } of text.matchAll(PLACEHOLDER)) {
     if (brace === '') throw new ValueError('syntax', 'a "${" is not closed; write "$${" to keep it as text');

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { orderedText } from '../canonical.ts';
-import { readTyped } from '../typed.ts';
+import { stringifyOrdered } from '../canonical.ts';
+import { parseUserInput } from '../typed.ts';
 import { asOutlineYaml } from '../yaml-read.ts';
-import { tagsIn } from '../yaml-tags.ts';
+import { findMarkerTags } from '../yaml-tags.ts';
 import { outlineToFlowYaml, outlineToYaml } from '../yaml-write.ts';
 import { checkOutline } from './check.ts';
 
 function read(yaml: string) {
-  const { value } = readTyped(yaml, asOutlineYaml);
+  const { value } = parseUserInput(yaml, asOutlineYaml);
   checkOutline(value, 8);
   return value;
 }
@@ -16,11 +16,11 @@ function read(yaml: string) {
 test('!remove round-trips through block and flow YAML', () => {
   const yaml = 'a: !remove\nb:\n  c: !remove # why\n';
   const json = '{"a":{"!remove":null},"b":{"c":{"!remove":null}}}';
-  assert.equal(orderedText(read(yaml)), json);
+  assert.equal(stringifyOrdered(read(yaml)), json);
   for (const write of [outlineToYaml, outlineToFlowYaml])
-    assert.equal(orderedText(read(write(read(yaml)))), json);
-  assert.equal(orderedText(read('{a: !remove, b: {c: !remove}}')), json);
-  assert.deepEqual(tagsIn(yaml), ['!remove']);
+    assert.equal(stringifyOrdered(read(write(read(yaml)))), json);
+  assert.equal(stringifyOrdered(read('{a: !remove, b: {c: !remove}}')), json);
+  assert.deepEqual(findMarkerTags(yaml), ['!remove']);
 });
 
 test('!remove needs a key and takes no value', () => {

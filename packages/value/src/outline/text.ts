@@ -1,33 +1,33 @@
-import { orderedText } from '../canonical.ts';
-import { entriesOf } from '../order.ts';
+import { stringifyOrdered } from '../canonical.ts';
+import { orderedEntries } from '../order.ts';
 import type { Value, ValueObject } from '../value.ts';
-import { recipeOf } from './generated.ts';
-import { contentOf, readKey, tagOf } from './markers.ts';
+import { getRecipe } from './generated.ts';
+import { decodeOutlineKey, getMarkerContent, getMarkerTag } from './markers.ts';
 
 /** Formats an outline as one line of tagged YAML. A `!generate` shows only its recipe. */
-export function outlineText(outline: Value): string {
-  if (typeof outline !== 'object' || outline === null) return orderedText(outline);
-  if (Array.isArray(outline)) return `[${outline.map(outlineText).join(', ')}]`;
-  if (tagOf(outline) !== undefined) return formatMarker(outline);
-  const members = entriesOf(outline).map(
-    ([key, member]) => `${orderedText(readKey(key) ?? key)}: ${outlineText(member)}`,
+export function formatOutline(outline: Value): string {
+  if (typeof outline !== 'object' || outline === null) return stringifyOrdered(outline);
+  if (Array.isArray(outline)) return `[${outline.map(formatOutline).join(', ')}]`;
+  if (getMarkerTag(outline) !== undefined) return formatMarker(outline);
+  const members = orderedEntries(outline).map(
+    ([key, member]) => `${stringifyOrdered(decodeOutlineKey(key) ?? key)}: ${formatOutline(member)}`,
   );
   return `{${members.join(', ')}}`;
 }
 
 function formatMarker(marker: ValueObject): string {
-  const [tag, content] = [tagOf(marker), contentOf(marker)];
+  const [tag, content] = [getMarkerTag(marker), getMarkerContent(marker)];
   switch (tag) {
     case '!int':
-      return typeof content === 'string' ? content : outlineText(content);
+      return typeof content === 'string' ? content : formatOutline(content);
     case '!binary':
-      return `!!binary ${orderedText(content)}`;
+      return `!!binary ${stringifyOrdered(content)}`;
     case '!sealed':
       return `${tag} ${String(content)}`;
     case '!secret':
     case '!remove':
       return tag;
     default:
-      return `${tag} ${outlineText(tag === '!generate' ? recipeOf(marker) : content)}`;
+      return `${tag} ${formatOutline(tag === '!generate' ? getRecipe(marker) : content)}`;
   }
 }

@@ -1,4 +1,4 @@
-import type { Bus, Delivery, PullOptions, Verdict } from '@colonnade/bus';
+import type { Bus, Delivery, MessageVerdict, PullOptions } from '@colonnade/bus';
 import { type ConsumerDefinition, toColonnadeError } from '@colonnade/contracts';
 import type { Job } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
@@ -7,7 +7,7 @@ import type { Telemetry } from '../telemetry.ts';
  * A destination for audit events, modeled on Kubernetes audit backends (ProcessEvents, Run, Shutdown, String). Each has
  * its own durable consumer, so that no backend waits for another.
  */
-export type Backend = {
+export type SinkBackend = {
   readonly name: string;
   readonly consumer: ConsumerDefinition;
   /** Returns the limits for the next batch. Called before each pull. */
@@ -26,7 +26,7 @@ export type Backend = {
    * Processes a batch in stream order and returns a verdict for each message. If it throws, the whole batch is
    * redelivered.
    */
-  process(batch: readonly Delivery[], signal: AbortSignal): Promise<readonly Verdict[]>;
+  process(batch: readonly Delivery[], signal: AbortSignal): Promise<readonly MessageVerdict[]>;
   /** Flushes pending work and releases all resources. */
   shutdown(): Promise<void>;
   /** @throws Error explaining why the backend cannot accept events */
@@ -39,8 +39,8 @@ const FAILED_STARTS_THRESHOLD = 3;
 /**
  * Builds the job that starts a backend and feeds it events, until the job stops or the backend's `turn` signal aborts.
  */
-export function feedBackend(
-  backend: Backend,
+export function createBackendJob(
+  backend: SinkBackend,
   bus: Bus,
   telemetry: Telemetry,
 ): Pick<Job, 'run' | 'countFailure' | 'logFailure'> {

@@ -1,6 +1,12 @@
-import { applyFilter, type EventFilter, readMessage } from '@colonnade/audit-log';
-import { fitEvent, type Item, type SendList, type SizeLimits, splitLists } from '@colonnade/audit-webhook';
-import { type Delivery, DONE, type Verdict } from '@colonnade/bus';
+import { applyFilter, type EventFilter, parseAuditMessage } from '@colonnade/audit-log';
+import {
+  type SendList,
+  type SizeLimits,
+  splitIntoBatches,
+  truncateToLimit,
+  type WebhookEvent,
+} from '@colonnade/audit-webhook';
+import { type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
 import type { DeadLetterReason } from '@colonnade/contracts';
 import type { PublishDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -13,22 +19,22 @@ export type DeliverOptions = {
 type Deps = { publishDeadLetter: PublishDeadLetter; sendList: SendList; telemetry: Telemetry };
 
 /** An event, with its message and its index in that message. */
-type MessageItem = Item & { delivery: Delivery; index: number };
+type MessageItem = WebhookEvent & { delivery: Delivery; index: number };
 
 /** The remaining work for one message: the number of undelivered events, and the dead letters to store. */
 type Progress = { open: number; deadLetters: (() => Promise<void>)[] };
 
 const NAME = 'webhook';
 /** An interrupted message is redelivered immediately, so that it can be skipped or go to another replica. */
-const REDELIVER_NOW: Verdict = { kind: 'later', delayMs: 1 };
+const REDELIVER_NOW: MessageVerdict = { kind: 'later', delayMs: 1 };
 
 /** Creates a function that delivers one batch to the webhook and returns a verdict for each message. */
-export function createDeliverer(options: DeliverOptions, deps: Deps) {
+export function createWebhookDeliverer(options: DeliverOptions, deps: Deps) {
   return async (
     batch: readonly Delivery[],
     stream: string,
     signal: AbortSignal,
-  ): Promise<readonly Verdict[]> => {
+  ): Promise<readonly MessageVerdict[]> => {
     const progress = new Map(
       batch.map((delivery): [Delivery, Progress] => [delivery, { open: 0, deadLetters: [] }]),
     );
@@ -45,7 +51,7 @@ export function createDeliverer(options: DeliverOptions, deps: Deps) {
     };
     const items = batch.flatMap((delivery) => prepareItems(delivery, options, addDeadLetter, deps.telemetry));
     for (const { delivery } of items) getProgress(progress, delivery).open += 1;
-    for (const list of splitLists(items, options.limits)) {
+    for (const list of splitIntoBatches(items, options.limits)) {
       const result = await deps.sendList(list, signal).catch(() => undefined);
       if (result === undefined) break;
       for (const { delivery } of list) getProgress(progress, delivery).open -= 1;
@@ -63,7 +69,7 @@ function getProgress(progress: ReadonlyMap<Delivery, Progress>, delivery: Delive
   return progress.get(delivery) as Progress;
 }
 
-function toVerdict({ open, deadLetters }: Progress): Verdict {
+function toVerdict({ open, deadLetters }: Progress): MessageVerdict {
   if (open > 0) return REDELIVER_NOW;
   if (deadLetters.length === 0) return DONE;
   return {
@@ -88,7 +94,7 @@ function prepareItems(
   telemetry: Telemetry,
 ): MessageItem[] {
   const items: MessageItem[] = [];
-  for (const [index, parsed] of readMessage(delivery.payload).entries()) {
+  for (const [index, parsed] of parseAuditMessage(delivery.payload).entries()) {
     if (!parsed.ok) {
       addDeadLetter(delivery, index, parsed.bytes, parsed.reason, parsed.detail);
       continue;
@@ -98,7 +104,7 @@ function prepareItems(
       telemetry.counted(NAME, 'filtered', 1);
       continue;
     }
-    const bytes = fitEvent(filtered.bytes, filtered.event, limits);
+    const bytes = truncateToLimit(filtered.bytes, filtered.event, limits);
     if (bytes !== undefined) items.push({ delivery, index, bytes });
     else {
       const detail = `over ${limits.maxEventBytes} bytes without its bodies`;

@@ -1,34 +1,34 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { type KnownStretches, namesOf } from '@colonnade/audit-log';
+import { getLogFileNames, type StretchCache } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
 import { auditCopyConsumer, auditFileConsumer, ColonnadeError } from '@colonnade/contracts';
-import { acquireFileLock, type FileLock, type Hold, watchHold } from '@colonnade/service-kit';
+import { acquireFileLock, type FileLock, type LockMonitor, monitorLock } from '@colonnade/service-kit';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { createDeadLetterPublisher } from '../dead-letters.ts';
 import { createHousekeeping, type Housekeeping } from '../file/housekeeping.ts';
 import { openLog } from '../file/open-log.ts';
-import type { KeepOptions } from '../file/prune.ts';
-import { type BatchTakerOptions, createBatchTaker } from '../file/take-batch.ts';
+import type { RetentionOptions } from '../file/prune.ts';
+import { type BatchWriterOptions, createBatchWriter } from '../file/take-batch.ts';
 import { createPersister } from '../file/write-in-turn.ts';
-import type { Writer } from '../file/writer.ts';
+import type { LogWriter } from '../file/writer.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Backend } from './backend.ts';
+import type { SinkBackend } from './backend.ts';
 
-export type FileBackendOptions = BatchTakerOptions & {
+export type FileBackendOptions = BatchWriterOptions & {
   path: string;
   /** The log is rotated before it would exceed this size. */
   maxBytes: number;
-  keep: KeepOptions;
+  keep: RetentionOptions;
   fsync: 'always' | 'batch' | 'never';
   /** Whether this is the second log, which has its own consumer. */
   isCopy?: boolean;
   /** The search cache, which is told where routine records are written. */
-  known?: KnownStretches;
+  known?: StretchCache;
 };
 
 /** `housekeeping` is absent when the log goes to standard output. */
-export type LogBackend = Backend & {
+export type LogBackend = SinkBackend & {
   reopen(): Promise<void>;
   housekeeping?: Pick<Housekeeping, 'anchor' | 'prune'>;
 };
@@ -43,8 +43,8 @@ const FILL_MS = 50;
 /**
  * Adds a signal that aborts if the lock file is removed, because another process could then create and lock a new file.
  */
-function watchLock(lock: FileLock): Hold {
-  const monitor = watchHold(lock.isHeld);
+function watchLock(lock: FileLock): LockMonitor {
+  const monitor = monitorLock(lock.isHeld);
   return {
     ...monitor,
     [Symbol.dispose]() {
@@ -61,9 +61,9 @@ export function createFileBackend(
 ): LogBackend {
   const { bus, telemetry, wakePruning } = deps;
   const consumer = options.isCopy ? auditCopyConsumer : auditFileConsumer;
-  const names = namesOf(options.path);
+  const names = getLogFileNames(options.path);
   const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
-  let heldLock: Hold | undefined;
+  let heldLock: LockMonitor | undefined;
   const persister = createPersister(telemetry, () => {
     if (heldLock?.isHeld() !== true) throw new ColonnadeError('unavailable', `${names.lock} was removed`);
   });
@@ -78,7 +78,7 @@ export function createFileBackend(
     wakePruning,
     dateGuard: deps.dateGuard,
   });
-  const takeBatch = createBatchTaker(options, {
+  const takeBatch = createBatchWriter(options, {
     bus,
     consumer,
     names,
@@ -86,7 +86,7 @@ export function createFileBackend(
     persister,
     telemetry,
   });
-  let writer: Writer | undefined;
+  let writer: LogWriter | undefined;
   let isReopened = false;
   const stepDown = async () => {
     await persister.idle();

@@ -1,10 +1,10 @@
-import { applyFilter, type EventFilter, readMessage } from '@colonnade/audit-log';
+import { applyFilter, type EventFilter, parseAuditMessage } from '@colonnade/audit-log';
 import { type Bus, type Delivery, DONE } from '@colonnade/bus';
 import { auditFileConsumer } from '@colonnade/contracts';
 import { createDeadLetterPublisher } from '../dead-letters.ts';
-import { type LogFormat, lineOf } from '../file/line-format.ts';
+import { formatLogLine, type LogFormat } from '../file/line-format.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Backend } from './backend.ts';
+import type { SinkBackend } from './backend.ts';
 
 const NAME = 'file';
 const LINE_END = Buffer.from('\n');
@@ -16,7 +16,7 @@ const LINE_END = Buffer.from('\n');
 export function createStdoutBackend(
   options: { format: LogFormat; filter?: EventFilter | undefined },
   deps: { bus: Bus; telemetry: Telemetry; write?: (bytes: Uint8Array) => Promise<void> },
-): Backend & { reopen(): Promise<void> } {
+): SinkBackend & { reopen(): Promise<void> } {
   const { bus, telemetry, write = writeStdout } = deps;
   const publishDeadLetter = createDeadLetterPublisher(bus, NAME, telemetry);
   let stream = '';
@@ -30,7 +30,7 @@ export function createStdoutBackend(
     async process(batch: readonly Delivery[]) {
       const lines: Uint8Array[] = [];
       for (const delivery of batch) {
-        for (const [index, parsed] of readMessage(delivery.payload).entries()) {
+        for (const [index, parsed] of parseAuditMessage(delivery.payload).entries()) {
           if (!parsed.ok) {
             const { reason, detail, bytes } = parsed;
             await publishDeadLetter({ ...delivery, payload: bytes }, { reason, detail, stream, index });
@@ -38,7 +38,11 @@ export function createStdoutBackend(
           }
           const filtered = applyFilter(parsed, options.filter);
           if (filtered === undefined) telemetry.counted(NAME, 'filtered', 1);
-          else lines.push(lineOf(options.format, filtered.bytes, filtered.text, filtered.event), LINE_END);
+          else
+            lines.push(
+              formatLogLine(options.format, filtered.bytes, filtered.text, filtered.event),
+              LINE_END,
+            );
         }
       }
       await write(Buffer.concat(lines));

@@ -1,25 +1,25 @@
 import {
   createListSender,
   createThrottle,
-  type ReloadingPoster,
+  type ReloadingWebhookClient,
   type SendOptions,
 } from '@colonnade/audit-webhook';
-import { type Bus, type ConsumerState, type Delivery, DONE, type Verdict } from '@colonnade/bus';
+import { type Bus, type ConsumerState, type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
 import { auditWebhookConsumer, LIMITS } from '@colonnade/contracts';
 import { createDeadLetterPublisher, createGapRecorder } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Backend } from './backend.ts';
-import { createDeliverer, type DeliverOptions } from './deliver-to-webhook.ts';
+import type { SinkBackend } from './backend.ts';
+import { createWebhookDeliverer, type DeliverOptions } from './deliver-to-webhook.ts';
 
 export type WebhookBackendOptions = DeliverOptions & {
-  poster: ReloadingPoster;
+  poster: ReloadingWebhookClient;
   batchMaxWaitMs: number;
   throttleQps: number;
   throttleBurst: number;
   initialBackoffMs: number;
 };
 
-export type WebhookBackend = Backend & {
+export type WebhookBackend = SinkBackend & {
   /** Skips the stream up to this sequence number and records the gap. Any request in flight is aborted. */
   skipTo(seq: number): void;
   /** Gives the backend the current state of its consumer and the stream. */
@@ -29,7 +29,7 @@ export type WebhookBackend = Backend & {
 const NAME = 'webhook';
 /** Payloads are not kept while skipping, so batches can be large and one gap record covers many messages. */
 const SKIP_BATCH = { maxMessages: 4096, maxBytes: 16 * 1024 * 1024, waitMs: 1000, fillMs: 0 };
-const SKIP_LATER: Verdict = { kind: 'later', delayMs: 500 };
+const SKIP_LATER: MessageVerdict = { kind: 'later', delayMs: 500 };
 /**
  * How long to wait for more messages to skip. Any that have not arrived by then are held by another replica, which
  * handles them.
@@ -52,7 +52,7 @@ export function createWebhookBackend(
   const recordGap = createGapRecorder(bus, NAME, telemetry);
   let skipController = new AbortController();
   const sendList = createListSender(createSendOptions(options, telemetry, () => skipController.signal));
-  const deliver = createDeliverer(options, { publishDeadLetter, sendList, telemetry });
+  const deliver = createWebhookDeliverer(options, { publishDeadLetter, sendList, telemetry });
   let stream: string | undefined;
   let skipSeq = 0;
   let ackedSeq = 0;
@@ -104,7 +104,7 @@ export function createWebhookBackend(
       const stop = AbortSignal.any([signal, skipController.signal]);
       const results = await deliver(rest, stream ?? '', stop);
       const verdicts = new Map(
-        rest.map((delivery, i): [Delivery, Verdict] => [delivery, results[i] as Verdict]),
+        rest.map((delivery, i): [Delivery, MessageVerdict] => [delivery, results[i] as MessageVerdict]),
       );
       return batch.map((delivery) => verdicts.get(delivery) ?? DONE);
     },

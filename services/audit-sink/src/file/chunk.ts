@@ -1,14 +1,14 @@
 import {
   appendStretch,
   type ChainPoint,
+  computeNextHead,
   formatRecord,
   type JournalRecord,
-  nextHead,
-  type Stretch,
+  type RoutineStretch,
 } from '@colonnade/audit-log';
 
 /** One stream message and its log lines. An entry of kind `s` has no lines in this file. */
-export type Entry = {
+export type LogEntry = {
   kind: 'e' | 's' | 'g';
   seq: number;
   storedAtNs: bigint;
@@ -18,11 +18,11 @@ export type Entry = {
 };
 
 /** One write: lines for the log, their journal records, and the resulting state of the chain. */
-export type Chunk = { data: Buffer; records: Buffer; point: ChainPoint; stretches: Stretch[] };
+export type LogChunk = { data: Buffer; records: Buffer; point: ChainPoint; stretches: RoutineStretch[] };
 
 const LINE_END = Buffer.from('\n');
 
-export function countFitting(entries: readonly Entry[], capacityBytes: number): number {
+export function countEntriesThatFit(entries: readonly LogEntry[], capacityBytes: number): number {
   let remainingBytes = capacityBytes;
   for (const [i, { lines }] of entries.entries()) {
     for (const line of lines) remainingBytes -= line.length + 1;
@@ -33,10 +33,10 @@ export function countFitting(entries: readonly Entry[], capacityBytes: number): 
 
 /** Builds the chunk to append at the current ends of the log and its journal. */
 export function buildChunk(
-  entries: readonly Entry[],
+  entries: readonly LogEntry[],
   { end, journalEnd, point }: { end: number; journalEnd: number; point: ChainPoint },
-): Chunk {
-  const stretches: Stretch[] = [];
+): LogChunk {
+  const stretches: RoutineStretch[] = [];
   const buffers: Uint8Array[] = [];
   let records = '';
   let offset = end;
@@ -53,7 +53,7 @@ export function buildChunk(
       buffers.push(line, LINE_END);
       offset += line.length + 1;
       const recordKind = i < lines.length - 1 ? 'p' : kind;
-      const next = nextHead(head, { kind: recordKind, seq, storedAtNs }, line);
+      const next = computeNextHead(head, { kind: recordKind, seq, storedAtNs }, line);
       add({ kind: recordKind, seq, storedAtNs, end: offset, head: next }, routineAt?.[i]);
     }
     if (lines.length === 0) add({ kind: 's', seq, storedAtNs, end: offset, head }, '');

@@ -12,7 +12,10 @@ export function openForWriting(file: string): Promise<FileHandle> {
  * Gives a new file the permissions of the one that it follows, such as read access for a log shipper's group. They are
  * not copied if the groups differ, because they would then apply to other people.
  */
-export async function keepMode(handle: FileHandle, previous: Pick<Stats, 'mode' | 'gid'>): Promise<void> {
+export async function inheritFileMode(
+  handle: FileHandle,
+  previous: Pick<Stats, 'mode' | 'gid'>,
+): Promise<void> {
   const { mode, gid } = await handle.stat();
   const desiredMode = (previous.mode & 0o066) | FILE_MODE;
   if (gid === previous.gid && (mode & 0o666) !== desiredMode) await handle.chmod(desiredMode);
@@ -27,7 +30,7 @@ export async function writeAt(handle: FileHandle, bytes: Uint8Array, position: n
 }
 
 /** Returns a file's inode and size, or undefined if the file does not exist. */
-export async function inodeOf(file: string): Promise<{ inode: string; size: number } | undefined> {
+export async function statInode(file: string): Promise<{ inode: string; size: number } | undefined> {
   try {
     const { ino, dev, size } = await stat(file, { bigint: true });
     return { inode: `${dev}:${ino}`, size: Number(size) };

@@ -1,7 +1,7 @@
-import type { ChainPoint, FileNames } from '@colonnade/audit-log';
-import type { Gap } from '@colonnade/contracts';
+import type { ChainPoint, LogFileNames } from '@colonnade/audit-log';
+import type { AuditGap } from '@colonnade/contracts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
-import { pointOf } from './recover.ts';
+import { toChainPoint } from './recover.ts';
 
 /**
  * Finds a gap that has not been recorded in the log yet: a recreated stream, reused sequence numbers, or records from
@@ -10,15 +10,15 @@ import { pointOf } from './recover.ts';
  * @param point the current end of the log
  */
 export async function findUnreportedGap(
-  names: FileNames,
+  names: LogFileNames,
   point: ChainPoint,
-): Promise<Omit<Gap, 'backend'> | undefined> {
+): Promise<Omit<AuditGap, 'backend'> | undefined> {
   const rotatedJournals = (await names.list()).flatMap(({ journal }) => journal ?? []);
   let oldest: JournalEnd | undefined;
   for (const file of [names.journal, ...rotatedJournals.reverse()]) {
     const end = await readJournalEnd(file);
     if (end === undefined) continue;
-    if (end.last !== undefined) return findGapBetween(pointOf(end), point);
+    if (end.last !== undefined) return findGapBetween(toChainPoint(end), point);
     oldest = end;
   }
   // If rotation removed the earlier files, nothing is known about them.
@@ -26,7 +26,7 @@ export async function findUnreportedGap(
   return { reason: 'before_this_file', from: 1, to: point.seq, count: point.seq };
 }
 
-function findGapBetween(before: ChainPoint, current: ChainPoint): Omit<Gap, 'backend'> | undefined {
+function findGapBetween(before: ChainPoint, current: ChainPoint): Omit<AuditGap, 'backend'> | undefined {
   if (before.stream !== current.stream) {
     return { reason: 'stream_recreated', from: before.seq, to: current.seq, count: 0 };
   }

@@ -1,20 +1,26 @@
 import path from 'node:path';
-import type { FileNames } from '@colonnade/audit-log';
+import type { LogFileNames } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
 import { auditAnchorSubject, ColonnadeError, encode, startCall, zAuditAnchor } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
-import { removalEntry } from './open-log.ts';
-import { cacheLatestTimes, type KeepOptions, pruneRotated, type Removal, removeDrafts } from './prune.ts';
+import { buildRemovalEntry } from './open-log.ts';
+import {
+  cacheLatestTimes,
+  pruneRotated,
+  type RemovedRange,
+  type RetentionOptions,
+  removeDrafts,
+} from './prune.ts';
 import type { Persister } from './write-in-turn.ts';
-import type { Writer } from './writer.ts';
+import type { LogWriter } from './writer.ts';
 
 /** Background maintenance of the log. Jobs call `anchor` and `prune`. */
 export type Housekeeping = {
   /** Called once the log is open and this process holds its lock. */
-  opened(writer: Pick<Writer, 'point' | 'append'>): void;
+  opened(writer: Pick<LogWriter, 'point' | 'append'>): void;
   rotated(file: string): void;
   /**
    * Stores the head of the chain in NATS, where the log's host cannot change it.
@@ -33,8 +39,8 @@ const ANCHOR_BUDGET_MS = 3000;
 
 export function createHousekeeping(options: {
   bus: Pick<Bus, 'publishDurable'>;
-  names: FileNames;
-  keep: KeepOptions;
+  names: LogFileNames;
+  keep: RetentionOptions;
   /** A copy stores no anchors, because its chain differs from the first log's. */
   isCopy?: boolean;
   logName: string;
@@ -50,14 +56,14 @@ export function createHousekeeping(options: {
   dateGuard: DateGuard | undefined;
 }): Housekeeping {
   const { bus, names, keep, telemetry, logName, format, inTurn } = options;
-  let writer: Pick<Writer, 'point' | 'append'> | undefined;
+  let writer: Pick<LogWriter, 'point' | 'append'> | undefined;
   let anchoredHead = '';
   let needsDraftCleanup = false;
 
-  const recordRemoval = async (removal: Removal) => {
+  const recordRemoval = async (removal: RemovedRange) => {
     const currentWriter = writer;
     if (currentWriter === undefined) throw new ColonnadeError('unavailable', 'the log is not open');
-    await inTurn(() => currentWriter.append([removalEntry(removal, currentWriter.point(), format)]));
+    await inTurn(() => currentWriter.append([buildRemovalEntry(removal, currentWriter.point(), format)]));
   };
   return {
     opened(newWriter) {

@@ -1,5 +1,5 @@
 import type { ParsedEvent } from '@colonnade/audit-log';
-import { canonicalText, parseValue } from '@colonnade/value';
+import { parseValue, stringifyCanonical } from '@colonnade/value';
 
 export const LOG_FORMATS = ['json', 'legacy'] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];
@@ -8,18 +8,23 @@ export type LogFormat = (typeof LOG_FORMATS)[number];
  * Formats an event as a log line, without the newline. The JSON format keeps the original bytes unless they contain a
  * line break. U+2028 and U+2029 are escaped, as they are in Kubernetes' own logs.
  */
-export function lineOf(format: LogFormat, payload: Uint8Array, text: string, event: ParsedEvent): Uint8Array {
-  if (format === 'legacy') return Buffer.from(legacyLine(event));
+export function formatLogLine(
+  format: LogFormat,
+  payload: Uint8Array,
+  text: string,
+  event: ParsedEvent,
+): Uint8Array {
+  if (format === 'legacy') return Buffer.from(formatLegacyLine(event));
   if (!/[\n\r\u2028\u2029]/u.test(text)) return payload;
   // In valid JSON, a raw newline can only appear between tokens.
-  const singleLine = /[\n\r]/u.test(text) ? canonicalText(parseValue(text, { maxDepth: 512 })) : text;
+  const singleLine = /[\n\r]/u.test(text) ? stringifyCanonical(parseValue(text, { maxDepth: 512 })) : text;
   return Buffer.from(singleLine.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029'));
 }
 
 type User = { username?: string; groups?: readonly string[] };
 
 /** Formats an event like Kubernetes' `--audit-log-format=legacy` (EventString in k8s.io/apiserver pkg/audit). */
-export function legacyLine(event: ParsedEvent): string {
+export function formatLegacyLine(event: ParsedEvent): string {
   const user = (event.user ?? {}) as User;
   const impersonated = event.impersonatedUser as User | undefined;
   const { namespace } = (event.objectRef ?? {}) as { namespace?: string };

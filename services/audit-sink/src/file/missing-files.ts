@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type LogPart, listLogParts } from '@colonnade/audit-log';
-import { ColonnadeError, type OwnVitals } from '@colonnade/contracts';
+import { ColonnadeError, type ServiceVitals } from '@colonnade/contracts';
 import { readJournalEnd } from './journal-end.ts';
 
 /** Retention removes a log just before its journal, so a file counts only if it is still missing after this long. */
@@ -24,7 +24,7 @@ export async function listMissingFiles(logPath: string, sinceMs = 0): Promise<st
 }
 
 /** Adds the missing files to the vitals, and never throws. */
-export async function withMissingFiles(logPath: string, vitals: OwnVitals): Promise<OwnVitals> {
+export async function withMissingFiles(logPath: string, vitals: ServiceVitals): Promise<ServiceVitals> {
   if (logPath === '-') return vitals;
   try {
     const missing = await listMissingFiles(logPath);

@@ -1,29 +1,29 @@
-import { type ChainPoint, type FileNames, openJournal } from '@colonnade/audit-log';
+import { type ChainPoint, type LogFileNames, openJournal } from '@colonnade/audit-log';
 import type { Delivery } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
-import { findNewNumbering } from './plan.ts';
+import { findSequenceReset } from './plan.ts';
 
 /**
  * Looks up when the stream stored the records with these sequence numbers. Numbers not found in a local journal are
  * omitted.
  */
-export type ReadTimes = (seqs: ReadonlySet<number>) => Promise<ReadonlyMap<number, bigint>>;
+export type ReadStoredTimes = (seqs: ReadonlySet<number>) => Promise<ReadonlyMap<number, bigint>>;
 
 /**
  * Finds a message that reuses the sequence number of a record in the log, which happens when the stream loses its
  * latest messages or is recreated. It compares each message's timestamp with the one in the journal, so it works even
  * if the clock goes backward. A message that is not in the journal counts if it is newer than the end of the log.
  */
-export async function findOtherNumbering(
+export async function findReusedSequence(
   batch: readonly Delivery[],
   point: ChainPoint,
-  readTimes: ReadTimes,
+  readTimes: ReadStoredTimes,
 ): Promise<Delivery | undefined> {
   const candidates = batch.filter(({ seq }) => seq <= point.seq);
   if (candidates.length === 0) return undefined;
   const times = await readTimes(new Set(candidates.map(({ seq }) => seq)));
   const notInJournal = candidates.filter(({ seq }) => !times.has(seq));
-  const newer = findNewNumbering(notInJournal, point);
+  const newer = findSequenceReset(notInJournal, point);
   return candidates.find(
     (delivery) =>
       delivery === newer || (times.get(delivery.seq) ?? delivery.storedAtNs) !== delivery.storedAtNs,
@@ -31,7 +31,7 @@ export async function findOtherNumbering(
 }
 
 /** Searches the journals, newest first. If a number was reused, its latest use wins. */
-export function timesIn(names: FileNames): ReadTimes {
+export function createStoredTimesReader(names: LogFileNames): ReadStoredTimes {
   return async (seqs) => {
     const times = new Map<number, bigint>();
     const rotated = (await names.list()).flatMap(({ journal }) => journal ?? []);

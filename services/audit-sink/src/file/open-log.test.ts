@@ -3,15 +3,15 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { namesOf, verifyLog } from '@colonnade/audit-log';
+import { getLogFileNames, verifyLog } from '@colonnade/audit-log';
 import type { ConsumerState } from '@colonnade/bus';
 import type { AuditEvent } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { createTelemetry } from '../telemetry.ts';
-import type { Entry } from './chunk.ts';
+import type { LogEntry } from './chunk.ts';
 import { openLog } from './open-log.ts';
-import { recover } from './recover.ts';
-import { createWriter, type Writer } from './writer.ts';
+import { recoverLog } from './recover.ts';
+import { createLogWriter, type LogWriter } from './writer.ts';
 
 const folders: string[] = [];
 after(async () => {
@@ -20,7 +20,7 @@ after(async () => {
 
 const event = (id: string) =>
   `{"kind":"Event","apiVersion":"audit.k8s.io/v1","auditID":"${id}","stage":"Panic","level":"None"}`;
-const entry = (seq: number): Entry => ({
+const entry = (seq: number): LogEntry => ({
   kind: 'e',
   seq,
   storedAtNs: BigInt(seq),
@@ -37,15 +37,19 @@ async function createFixture() {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-open-log-'));
   folders.push(dir);
   const log = path.join(dir, 'audit.log');
-  const names = namesOf(log);
+  const names = getLogFileNames(log);
   const options = { path: log, names, maxBytes: 1_000_000, sync: false, onRotated: () => {} };
   const logger = createLogger({ service: 'test', level: 'silent' });
   const telemetry = createTelemetry(logger, createMetrics('test'));
   return {
     log,
-    async killedAfter(action: (writer: Writer) => Promise<void>) {
-      const { files } = await recover(log, names, { stream: 'one', seq: 0, storedAtNs: 0n });
-      const writer = createWriter(files, { ...options, onReplaced: () => {}, describeLoss: async () => [] });
+    async killedAfter(action: (writer: LogWriter) => Promise<void>) {
+      const { files } = await recoverLog(log, names, { stream: 'one', seq: 0, storedAtNs: 0n });
+      const writer = createLogWriter(files, {
+        ...options,
+        onReplaced: () => {},
+        describeLoss: async () => [],
+      });
       await action(writer);
       await writer.close();
     },
@@ -95,8 +99,8 @@ test('reports new numbering even if the log was moved away in the meantime', asy
 
 test('reports records before the first file at the next start if the writer was killed before reporting them', async () => {
   const { goOn, log } = await createFixture();
-  const names = namesOf(log);
-  const { files } = await recover(log, names, buildStartPoint(7, 'one'));
+  const names = getLogFileNames(log);
+  const { files } = await recoverLog(log, names, buildStartPoint(7, 'one'));
   await files.log.close();
   await files.journal.close();
   assert.deepEqual(await goOn(buildConsumerState('one', 7)), [['before_this_file', '1-7']]);

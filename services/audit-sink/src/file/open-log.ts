@@ -1,52 +1,63 @@
-import { microTime } from '@colonnade/audit';
-import { type FileNames, type KnownStretches, removalUri } from '@colonnade/audit-log';
+import { formatMicroTime } from '@colonnade/audit';
+import { buildRemovalUri, type LogFileNames, type StretchCache } from '@colonnade/audit-log';
 import type { ConsumerState } from '@colonnade/bus';
-import { type AuditEvent, encodeText, type Gap, gapEvent, zAuditEvent } from '@colonnade/contracts';
+import { type AuditEvent, type AuditGap, buildGapEvent, encodeText, zAuditEvent } from '@colonnade/contracts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Entry } from './chunk.ts';
+import type { LogEntry } from './chunk.ts';
 import { findUnreportedGap } from './first-record.ts';
 import { readLostLines } from './journal-end.ts';
-import { type LogFormat, legacyLine } from './line-format.ts';
-import type { Removal } from './prune.ts';
-import { recover } from './recover.ts';
-import { createWriter, type Writer } from './writer.ts';
+import { formatLegacyLine, type LogFormat } from './line-format.ts';
+import type { RemovedRange } from './prune.ts';
+import { recoverLog } from './recover.ts';
+import { createLogWriter, type LogWriter } from './writer.ts';
 
 export type OpenLogOptions = {
   path: string;
-  names: FileNames;
+  names: LogFileNames;
   format: LogFormat;
   maxBytes: number;
   sync: boolean;
-  known?: KnownStretches;
+  known?: StretchCache;
   /** Whether this process has written the log before. If the log then starts from nothing, it was deleted. */
   isReopened?: boolean;
   onRotated: (file: string) => void;
 };
 
-export function gapEntry(
-  gap: Omit<Gap, 'backend'>,
+export function buildGapEntry(
+  gap: Omit<AuditGap, 'backend'>,
   position: { seq: number; storedAtNs: bigint; stream: string },
   format: LogFormat,
-): Entry {
-  return toEntry(gapEvent({ backend: 'file', ...gap }, position.stream, microTime()), position, format);
+): LogEntry {
+  return toEntry(
+    buildGapEvent({ backend: 'file', ...gap }, position.stream, formatMicroTime()),
+    position,
+    format,
+  );
 }
 
 /**
  * Builds the entry that records which rotated files the sink removed, so that the rest of the log can still be verified
  * as complete.
  */
-export function removalEntry(
-  { keptFrom, from, to }: Removal,
+export function buildRemovalEntry(
+  { keptFrom, from, to }: RemovedRange,
   position: { seq: number; storedAtNs: bigint; stream: string },
   format: LogFormat,
-): Entry {
+): LogEntry {
   const gap = { backend: 'file', reason: 'removed_by_rotation', from, to, count: to - from + 1 } as const;
-  const event = { ...gapEvent(gap, position.stream, microTime()), requestURI: removalUri(keptFrom) };
+  const event = {
+    ...buildGapEvent(gap, position.stream, formatMicroTime()),
+    requestURI: buildRemovalUri(keptFrom),
+  };
   return toEntry(event, position, format);
 }
 
-function toEntry(event: AuditEvent, position: { seq: number; storedAtNs: bigint }, format: LogFormat): Entry {
-  const line = format === 'legacy' ? legacyLine(event) : encodeText(zAuditEvent, event);
+function toEntry(
+  event: AuditEvent,
+  position: { seq: number; storedAtNs: bigint },
+  format: LogFormat,
+): LogEntry {
+  const line = format === 'legacy' ? formatLegacyLine(event) : encodeText(zAuditEvent, event);
   return { kind: 'g', seq: position.seq, storedAtNs: position.storedAtNs, lines: [Buffer.from(line)] };
 }
 
@@ -60,13 +71,13 @@ export async function openLog(
   options: OpenLogOptions,
   state: ConsumerState,
   telemetry: Telemetry,
-): Promise<Writer> {
+): Promise<LogWriter> {
   const { path, names, format } = options;
   const { created, firstSeq } = state.stream;
   const storedAtNs = BigInt(Date.now()) * 1_000_000n;
   const base = { stream: created, seq: Math.max(state.ackedSeq, firstSeq - 1, 0), storedAtNs };
-  const { files, found } = await recover(path, names, base);
-  const writer = createWriter(files, {
+  const { files, found } = await recoverLog(path, names, base);
+  const writer = createLogWriter(files, {
     ...options,
     onReplaced: telemetry.replaced,
     describeLoss: async (journal, size) => {
@@ -74,7 +85,7 @@ export async function openLog(
       if (lost === undefined) return [];
       const gap = { reason: size === undefined ? 'file_gone' : 'file_shrank', ...lost } as const;
       telemetry.gapWritten({ backend: 'file', ...gap });
-      return [gapEntry(gap, writer.point(), format)];
+      return [buildGapEntry(gap, writer.point(), format)];
     },
   });
   const recoveredPoint = writer.point();
@@ -83,7 +94,7 @@ export async function openLog(
     const gap = await findUnreportedGap(names, writer.point());
     if (gap === undefined) return;
     if (options.isReopened && gap.reason === 'before_this_file') gap.reason = 'file_gone';
-    await writer.append([gapEntry(gap, { ...base, seq: writer.point().seq }, format)]);
+    await writer.append([buildGapEntry(gap, { ...base, seq: writer.point().seq }, format)]);
     telemetry.gapWritten({ backend: 'file', ...gap });
   };
   try {

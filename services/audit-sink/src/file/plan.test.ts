@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EventFilter } from '@colonnade/audit-log';
 import type { Delivery } from '@colonnade/bus';
-import { createSeenIds, findNewNumbering, lostOf, planBatch } from './plan.ts';
+import { createSeenIds, findLostRange, findSequenceReset, planBatch } from './plan.ts';
 
 const event = (id: string) =>
   JSON.stringify({
@@ -118,14 +118,14 @@ test('remembers only a limited number of recent IDs', () => {
 });
 
 test('treats an old number with a newer time as a different message', () => {
-  assert.equal(findNewNumbering([buildDelivery(9), buildDelivery(10)], point), undefined);
-  assert.equal(findNewNumbering([buildDelivery(9), buildDelivery(3, '', 11n)], point)?.seq, 3);
+  assert.equal(findSequenceReset([buildDelivery(9), buildDelivery(10)], point), undefined);
+  assert.equal(findSequenceReset([buildDelivery(9), buildDelivery(3, '', 11n)], point)?.seq, 3);
 });
 
 test('the acknowledged or removed part of a hole is lost, but the rest may still arrive', () => {
   const stream = { created: '', firstSeq: 5, lastSeq: 20, messages: 16, bytes: 0, maxBytes: 1 };
   const findLost = (ackedSeq: number, firstSeq: number) =>
-    lostOf({ from: 11, to: 14 }, { ackedSeq, waiting: 0, stream: { ...stream, firstSeq } });
+    findLostRange({ from: 11, to: 14 }, { ackedSeq, waiting: 0, stream: { ...stream, firstSeq } });
   assert.equal(findLost(10, 5), undefined);
   assert.equal(findLost(0, 11), undefined);
   assert.deepEqual(findLost(12, 5), { from: 11, to: 12 });

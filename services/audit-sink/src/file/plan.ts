@@ -2,23 +2,23 @@ import {
   applyFilter,
   type ChainPoint,
   type EventFilter,
-  isRoutine,
-  readMessage,
-  statedTime,
+  getEventTimestamp,
+  isRoutineEvent,
+  parseAuditMessage,
 } from '@colonnade/audit-log';
 import type { ConsumerState, Delivery } from '@colonnade/bus';
 import type { DeadLetterReason } from '@colonnade/contracts';
-import type { Entry } from './chunk.ts';
-import { type LogFormat, lineOf } from './line-format.ts';
+import type { LogEntry } from './chunk.ts';
+import { formatLogLine, type LogFormat } from './line-format.ts';
 
 /** An inclusive range of sequence numbers that have not arrived. */
-export type Hole = { from: number; to: number };
+export type SequenceHole = { from: number; to: number };
 
-export type Plan = {
-  entries: Entry[];
+export type BatchPlan = {
+  entries: LogEntry[];
   poison: { delivery: Delivery; reason: DeadLetterReason; detail: string; index: number }[];
   /** The missing sequence numbers at which planning stopped. Later messages of the batch are not in the plan. */
-  hole: Hole | undefined;
+  hole: SequenceHole | undefined;
   counts: { taken: number; again: number; filtered: number };
 };
 
@@ -32,8 +32,8 @@ export function planBatch(
   batch: readonly Delivery[],
   point: Pick<ChainPoint, 'seq'>,
   options: PlanOptions,
-): Plan {
-  const plan: Plan = {
+): BatchPlan {
+  const plan: BatchPlan = {
     entries: [],
     poison: [],
     hole: undefined,
@@ -59,11 +59,11 @@ export function planBatch(
   return plan;
 }
 
-function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: Plan): Entry {
+function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: BatchPlan): LogEntry {
   const { seq, storedAtNs, payload } = delivery;
   const lines: Uint8Array[] = [];
   const routineAt: (string | undefined)[] = [];
-  for (const [index, parsed] of readMessage(payload).entries()) {
+  for (const [index, parsed] of parseAuditMessage(payload).entries()) {
     if (!parsed.ok) {
       const { reason, detail, bytes } = parsed;
       plan.poison.push({ delivery: { ...delivery, payload: bytes }, reason, detail, index });
@@ -74,8 +74,8 @@ function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: Pl
       plan.counts.filtered += 1;
       continue;
     }
-    lines.push(lineOf(format, accepted.bytes, accepted.text, accepted.event));
-    routineAt.push(isRoutine(accepted.event) ? statedTime(accepted.event) : undefined);
+    lines.push(formatLogLine(format, accepted.bytes, accepted.text, accepted.event));
+    routineAt.push(isRoutineEvent(accepted.event) ? getEventTimestamp(accepted.event) : undefined);
   }
   plan.counts.taken += lines.length;
   return { kind: lines.length > 0 ? 'e' : 's', seq, storedAtNs, lines, routineAt };
@@ -85,7 +85,7 @@ function planEntry(delivery: Delivery, { format, filter }: PlanOptions, plan: Pl
  * Finds a message with an old sequence number but a newer timestamp. That means the stream is reusing numbers, because
  * it was recreated or lost its latest messages.
  */
-export function findNewNumbering(batch: readonly Delivery[], point: ChainPoint): Delivery | undefined {
+export function findSequenceReset(batch: readonly Delivery[], point: ChainPoint): Delivery | undefined {
   return batch.find(({ seq, storedAtNs }) => seq <= point.seq && storedAtNs > point.storedAtNs);
 }
 
@@ -95,7 +95,10 @@ export function findNewNumbering(batch: readonly Delivery[], point: ChainPoint):
  * @param hole the gap in the messages received so far
  * @returns undefined if all of it may still arrive
  */
-export function lostOf(hole: Hole, { ackedSeq, stream }: ConsumerState): Hole | undefined {
+export function findLostRange(
+  hole: SequenceHole,
+  { ackedSeq, stream }: ConsumerState,
+): SequenceHole | undefined {
   const lastGoneSeq = Math.max(ackedSeq, stream.firstSeq - 1);
   return lastGoneSeq < hole.from ? undefined : { from: hole.from, to: Math.min(hole.to, lastGoneSeq) };
 }

@@ -3,7 +3,7 @@ import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import { test } from 'node:test';
-import { namesOf } from '@colonnade/audit-log';
+import { getLogFileNames } from '@colonnade/audit-log';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { pruneRotated } from './prune.ts';
 
@@ -33,7 +33,7 @@ test('removes a log only after the directory entry of its compressed copy is on 
   });
   syncBuiltinESMExports();
   try {
-    const names = namesOf(path.join(dir.path, 'audit.log'));
+    const names = getLogFileNames(path.join(dir.path, 'audit.log'));
     const retention = { maxBackups: 0, maxAgeDays: 0, compress: true };
     await pruneRotated(names, retention, Date.now(), new AbortController().signal, async () => {});
   } finally {

@@ -3,13 +3,18 @@ import { open, readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
-import { completeLatestTimes, type FileNames, type Rotated, timeOfStamp } from '@colonnade/audit-log';
+import {
+  completeLatestTimes,
+  type LogFileNames,
+  parseRotationStamp,
+  type RotatedLog,
+} from '@colonnade/audit-log';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
-import { FILE_MODE, keepMode } from './disk.ts';
+import { FILE_MODE, inheritFileMode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
-import { pointOf } from './recover.ts';
+import { toChainPoint } from './recover.ts';
 
-export type KeepOptions = {
+export type RetentionOptions = {
   /** The number of rotated files to keep, or 0 to keep all. */
   maxBackups: number;
   /** The number of days to keep a rotated file, or 0 to keep it forever. */
@@ -21,7 +26,7 @@ const DAY_MS = 86_400_000;
 const DRAFT_SUFFIX = '.gz.new';
 
 /** The range of sequence numbers being removed, and the chain's head at the start of the remaining log. */
-export type Removal = { from: number; to: number; keptFrom: string };
+export type RemovedRange = { from: number; to: number; keptFrom: string };
 
 /**
  * Applies the retention settings to rotated files, like lumberjack: removes the oldest and compresses the rest. A
@@ -31,11 +36,11 @@ export type Removal = { from: number; to: number; keptFrom: string };
  * @returns the logs that were removed
  */
 export async function pruneRotated(
-  names: FileNames,
-  retention: KeepOptions,
+  names: LogFileNames,
+  retention: RetentionOptions,
   nowMs: number | undefined,
   signal: AbortSignal,
-  recordRemoval: (removal: Removal) => Promise<void>,
+  recordRemoval: (removal: RemovedRange) => Promise<void>,
 ): Promise<string[]> {
   const rotated = await names.list();
   const expired = new Set(rotated.filter((file) => nowMs !== undefined && isExpired(file, retention, nowMs)));
@@ -56,8 +61,8 @@ export async function pruneRotated(
 
 /** Removes the logs first, and their journals only once the removal has been recorded. */
 async function removeExpired(
-  expired: readonly Rotated[],
-  recordRemoval: (removal: Removal) => Promise<void>,
+  expired: readonly RotatedLog[],
+  recordRemoval: (removal: RemovedRange) => Promise<void>,
 ): Promise<string[]> {
   const removal = await readRemovedRange(expired);
   const isRecorded =
@@ -74,7 +79,7 @@ async function removeExpired(
   return logs.map((file) => path.basename(file));
 }
 
-async function readRemovedRange(expired: readonly Rotated[]): Promise<Removal | undefined> {
+async function readRemovedRange(expired: readonly RotatedLog[]): Promise<RemovedRange | undefined> {
   const journalEnds: JournalEnd[] = [];
   for (const { journal } of expired) {
     const end = journal === undefined ? undefined : await readJournalEnd(journal);
@@ -82,29 +87,29 @@ async function readRemovedRange(expired: readonly Rotated[]): Promise<Removal | 
   }
   const [first, last] = [journalEnds[0], journalEnds.at(-1)];
   if (first === undefined || last === undefined) return undefined;
-  const { seq, head } = pointOf(last);
+  const { seq, head } = toChainPoint(last);
   return { from: first.header.seq + 1, to: seq, keptFrom: head };
 }
 
 /** Adds the newly rotated or compressed files to the cache that lets a search skip them. */
-export async function cacheLatestTimes(names: FileNames, signal: AbortSignal): Promise<void> {
+export async function cacheLatestTimes(names: LogFileNames, signal: AbortSignal): Promise<void> {
   const content = await completeLatestTimes(names, signal);
   if (content === undefined) return;
   await replaceFile(names.times, content, { mode: FILE_MODE, draft: `${names.times}.new` });
   await using cache = await open(names.times);
-  await keepMode(cache, await stat(names.journal));
+  await inheritFileMode(cache, await stat(names.journal));
 }
 
 /** Removes compressed copies that a killed process left unfinished. */
-export async function removeDrafts(names: FileNames): Promise<void> {
+export async function removeDrafts(names: LogFileNames): Promise<void> {
   for (const name of await readdir(names.dir)) {
     if (name.endsWith(DRAFT_SUFFIX)) await rm(path.join(names.dir, name), { force: true });
   }
 }
 
-function isExpired({ stamp }: Rotated, { maxAgeDays }: KeepOptions, nowMs: number): boolean {
+function isExpired({ stamp }: RotatedLog, { maxAgeDays }: RetentionOptions, nowMs: number): boolean {
   if (maxAgeDays === 0) return false;
-  return nowMs - timeOfStamp(stamp) > maxAgeDays * DAY_MS;
+  return nowMs - parseRotationStamp(stamp) > maxAgeDays * DAY_MS;
 }
 
 /** Removes the original only after its compressed copy is complete and on disk. */
@@ -114,7 +119,7 @@ async function compress(log: string, signal: AbortSignal): Promise<void> {
   try {
     await replaceFile(`${log}.gz`, compressed, { mode: FILE_MODE, draft: `${log}${DRAFT_SUFFIX}` });
     await using copy = await open(`${log}.gz`);
-    await keepMode(copy, await stat(log));
+    await inheritFileMode(copy, await stat(log));
     await rm(log, { force: true });
   } catch (error) {
     compressed.destroy();

@@ -13,10 +13,10 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { CHAIN_START, namesOf, verifyLog } from '@colonnade/audit-log';
-import { buildChunk, type Entry } from './chunk.ts';
-import { recover } from './recover.ts';
-import { createWriter } from './writer.ts';
+import { CHAIN_START, getLogFileNames, verifyLog } from '@colonnade/audit-log';
+import { buildChunk, type LogEntry } from './chunk.ts';
+import { recoverLog } from './recover.ts';
+import { createLogWriter } from './writer.ts';
 
 const folders: string[] = [];
 after(async () => {
@@ -24,7 +24,7 @@ after(async () => {
 });
 
 const FRESH = { stream: 'made', seq: 0, storedAtNs: 0n };
-const buildEntry = (seq: number): Entry => ({
+const buildEntry = (seq: number): LogEntry => ({
   kind: 'e',
   seq,
   storedAtNs: BigInt(seq),
@@ -36,11 +36,11 @@ async function prepare() {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-recover-'));
   folders.push(dir);
   const log = path.join(dir, 'audit.log');
-  const names = namesOf(log);
+  const names = getLogFileNames(log);
   /** Opens the log, appends lines, and abandons it without cleanup. */
   const open = async (...seqs: number[]) => {
-    const { files, found } = await recover(log, names, FRESH);
-    const writer = createWriter(files, {
+    const { files, found } = await recoverLog(log, names, FRESH);
+    const writer = createLogWriter(files, {
       path: log,
       names,
       maxBytes: 1_000_000,
@@ -96,7 +96,7 @@ for (const torn of [
 
 test('keeps all the lines of a message or none', async () => {
   const { log, journal, open } = await prepare();
-  const { files } = await recover(log, namesOf(log), FRESH);
+  const { files } = await recoverLog(log, getLogFileNames(log), FRESH);
   const chunk = buildChunk(
     [{ kind: 'e', seq: 6, storedAtNs: 6n, lines: ['6a', '6b', '6c'].map((text) => Buffer.from(text)) }],
     files,

@@ -3,14 +3,14 @@ import path from 'node:path';
 import {
   CHAIN_START,
   type ChainPoint,
-  type FileNames,
-  fitsJournal,
+  compareWithJournal,
   formatHeader,
+  getNextRotationStamp,
   JOURNAL_FORMAT,
-  nextStamp,
+  type LogFileNames,
 } from '@colonnade/audit-log';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
-import { FILE_MODE, inodeOf, openForWriting } from './disk.ts';
+import { FILE_MODE, openForWriting, statInode } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 
 /** The open log and journal, truncated to the last complete record. */
@@ -36,9 +36,9 @@ export type RecoveryState = 'intact' | 'fresh' | 'moved' | 'shrunk';
  * truncated, and an interrupted rotation is finished.
  * @param initialPoint where the log begins if it has no journal
  */
-export async function recover(
+export async function recoverLog(
   logPath: string,
-  names: FileNames,
+  names: LogFileNames,
   initialPoint: Omit<ChainPoint, 'head'>,
 ): Promise<{ files: OpenFiles; found: RecoveryState }> {
   await finishRotation(logPath, names);
@@ -47,14 +47,14 @@ export async function recover(
     const newest = (await names.list()).findLast((file) => file.journal !== undefined)?.journal;
     const previousJournal = newest === undefined ? undefined : await readJournalEnd(newest);
     const point =
-      previousJournal === undefined ? { ...initialPoint, head: CHAIN_START } : pointOf(previousJournal);
+      previousJournal === undefined ? { ...initialPoint, head: CHAIN_START } : toChainPoint(previousJournal);
     const previous = newest === undefined ? '' : path.basename(newest);
     return {
-      files: await begin(logPath, names, point, previous),
+      files: await startNewLog(logPath, names, point, previous),
       found: previousJournal === undefined ? 'fresh' : 'intact',
     };
   }
-  const log = await inodeOf(logPath);
+  const log = await statInode(logPath);
   const end = journal.last?.end ?? 0;
   const match =
     log === undefined ? 'else' : await matchLogToJournal(log, end, journal, { log: logPath, ...names });
@@ -63,7 +63,7 @@ export async function recover(
   }
   const found = match === 'beginning' ? 'shrunk' : 'moved';
   const previous = await archiveJournal(names, found === 'shrunk' ? logPath : undefined);
-  return { files: await begin(logPath, names, pointOf(journal), previous), found };
+  return { files: await startNewLog(logPath, names, toChainPoint(journal), previous), found };
 }
 
 /**
@@ -76,16 +76,16 @@ async function matchLogToJournal(
   { header }: JournalEnd,
   files: { log: string; journal: string },
 ): Promise<'all' | 'beginning' | 'else'> {
-  if (inode !== header.inode) return fitsJournal(files.log, files.journal);
+  if (inode !== header.inode) return compareWithJournal(files.log, files.journal);
   return size >= end ? 'all' : 'beginning';
 }
 
 /** Finishes a rotation that was killed after renaming the journal but before renaming the log. */
-async function finishRotation(logPath: string, names: FileNames): Promise<void> {
+async function finishRotation(logPath: string, names: LogFileNames): Promise<void> {
   const newest = (await names.list()).at(-1);
   if (newest?.journal === undefined || newest.log !== undefined || newest.gz !== undefined) return;
-  if ((await inodeOf(names.journal)) !== undefined) return;
-  const [log, journal] = [await inodeOf(logPath), await readJournalEnd(newest.journal)];
+  if ((await statInode(names.journal)) !== undefined) return;
+  const [log, journal] = [await statInode(logPath), await readJournalEnd(newest.journal)];
   if (log === undefined || journal === undefined) return;
   const end = journal.last?.end ?? 0;
   if ((await matchLogToJournal(log, end, journal, { log: logPath, journal: newest.journal })) === 'else')
@@ -101,7 +101,7 @@ async function finishRotation(logPath: string, names: FileNames): Promise<void> 
 
 async function resumeLog(
   logPath: string,
-  names: FileNames,
+  names: LogFileNames,
   journal: JournalEnd,
   end: number,
   inode: string,
@@ -113,7 +113,7 @@ async function resumeLog(
   await log.sync();
   await handle.sync();
   const { previous } = journal.header;
-  const point = pointOf(journal);
+  const point = toChainPoint(journal);
   return { log, journal: handle, inode, end, journalEnd: journal.size, point, previous };
 }
 
@@ -121,13 +121,13 @@ async function resumeLog(
  * Starts a new log and journal. Any non-empty file already at the log's path is moved aside first, since it has no
  * journal.
  */
-export async function begin(
+export async function startNewLog(
   logPath: string,
-  names: FileNames,
+  names: LogFileNames,
   point: ChainPoint,
   previous: string,
 ): Promise<OpenFiles> {
-  if (((await inodeOf(logPath))?.size ?? 0) > 0) await rename(logPath, buildForeignName(logPath));
+  if (((await statInode(logPath))?.size ?? 0) > 0) await rename(logPath, buildForeignName(logPath));
   const log = await openForWriting(logPath);
   try {
     const { ino, dev } = await log.stat({ bigint: true });
@@ -161,13 +161,13 @@ function buildForeignName(logPath: string): string {
  * @param truncatedLog the journal's log, if it was truncated and should be renamed too
  * @returns the new name, without the directory
  */
-export async function archiveJournal(names: FileNames, truncatedLog?: string): Promise<string> {
+export async function archiveJournal(names: LogFileNames, truncatedLog?: string): Promise<string> {
   const rotated = await names.list();
   // A rotation that failed halfway, for example on a full disk, has already renamed the journal.
-  if ((await inodeOf(names.journal)) === undefined) {
+  if ((await statInode(names.journal)) === undefined) {
     return path.basename(rotated.findLast((file) => file.journal !== undefined)?.journal ?? '');
   }
-  const rotatedLog = names.rotatedAt(nextStamp(rotated, Date.now()));
+  const rotatedLog = names.rotatedAt(getNextRotationStamp(rotated, Date.now()));
   const archived = names.journalOf(rotatedLog);
   await rename(names.journal, archived);
   if (truncatedLog !== undefined) await rename(truncatedLog, rotatedLog);
@@ -176,7 +176,7 @@ export async function archiveJournal(names: FileNames, truncatedLog?: string): P
 }
 
 /** Returns the state of the chain at the end of a journal. */
-export function pointOf({ header, last }: JournalEnd): ChainPoint {
+export function toChainPoint({ header, last }: JournalEnd): ChainPoint {
   return {
     stream: header.stream,
     seq: last?.seq ?? header.seq,

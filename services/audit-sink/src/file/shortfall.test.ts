@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { predictShortfall } from './shortfall.ts';
+import { predictRetentionShortfall } from './shortfall.ts';
 
 const DEFAULTS = { logMaxAgeDays: 366, logMaxBackups: 100, logMaxSizeMb: 100 };
 const buildRotationAges = (count: number, everyDays: number, lastAge = everyDays) =>
   Array.from({ length: count }, (_, index) => lastAge + (count - 1 - index) * everyDays);
 const predict = (ages: number[], limits = {}) =>
-  predictShortfall({ ...DEFAULTS, ...limits }, ages, 100 * 2 ** 20).audit_shortfall;
+  predictRetentionShortfall({ ...DEFAULTS, ...limits }, ages, 100 * 2 ** 20).audit_shortfall;
 
 test('60 MiB a day is noticed in the second week, and either advice ends the warning', () => {
   const ages = buildRotationAges(5, 100 / 60);

@@ -1,11 +1,11 @@
 // Predicts whether the limit on the number of rotated files will delete them before their configured age.
 import { stat } from 'node:fs/promises';
-import { namesOf, timeOfStamp } from '@colonnade/audit-log';
-import type { OwnVitals } from '@colonnade/contracts';
+import { getLogFileNames, parseRotationStamp } from '@colonnade/audit-log';
+import type { ServiceVitals } from '@colonnade/contracts';
 import type { AuditSinkConfig } from '../config.ts';
 
 type Limits = Pick<AuditSinkConfig, 'logMaxAgeDays' | 'logMaxBackups' | 'logMaxSizeMb'>;
-type ShortfallVitals = Pick<OwnVitals, 'audit_shortfall'>;
+type ShortfallVitals = Pick<ServiceVitals, 'audit_shortfall'>;
 
 const DAY_MS = 86_400_000;
 const MIB = 1024 * 1024;
@@ -17,12 +17,12 @@ const RECENT_DAYS = 30;
 const HEADROOM = 1.25;
 const JOURNAL_SIZE_FACTOR = 1.15;
 
-export async function readShortfall(config: Limits & { logPath: string }): Promise<ShortfallVitals> {
+export async function readRetentionShortfall(config: Limits & { logPath: string }): Promise<ShortfallVitals> {
   if (config.logPath === '-') return {};
   try {
-    const rotated = await namesOf(config.logPath).list();
-    const ages = rotated.map(({ stamp }) => (Date.now() - timeOfStamp(stamp)) / DAY_MS);
-    return predictShortfall(config, ages, (await stat(config.logPath)).size);
+    const rotated = await getLogFileNames(config.logPath).list();
+    const ages = rotated.map(({ stamp }) => (Date.now() - parseRotationStamp(stamp)) / DAY_MS);
+    return predictRetentionShortfall(config, ages, (await stat(config.logPath)).size);
   } catch (error) {
     // The writer reports a log that it can't reach, and the other vitals must still be sent.
     if ((error as NodeJS.ErrnoException).syscall !== undefined) return {};
@@ -31,7 +31,7 @@ export async function readShortfall(config: Limits & { logPath: string }): Promi
 }
 
 /** @param ages the days since each file was rotated, oldest first */
-export function predictShortfall(
+export function predictRetentionShortfall(
   limits: Limits,
   ages: readonly number[],
   activeBytes: number,

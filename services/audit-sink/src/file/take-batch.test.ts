@@ -3,15 +3,15 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
-import { namesOf } from '@colonnade/audit-log';
+import { getLogFileNames } from '@colonnade/audit-log';
 import type { ConsumerState, Delivery } from '@colonnade/bus';
 import type { AuditEvent } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { createTelemetry } from '../telemetry.ts';
-import { recover } from './recover.ts';
-import { createBatchTaker } from './take-batch.ts';
+import { recoverLog } from './recover.ts';
+import { createBatchWriter } from './take-batch.ts';
 import { createPersister } from './write-in-turn.ts';
-import { createWriter } from './writer.ts';
+import { createLogWriter } from './writer.ts';
 
 const folders: string[] = [];
 after(async () => {
@@ -34,9 +34,9 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-take-batch-'));
   folders.push(dir);
   const log = path.join(dir, 'audit.log');
-  const names = namesOf(log);
-  const { files } = await recover(log, names, { stream: 'made', seq: 20, storedAtNs: 20n });
-  const writer = createWriter(files, {
+  const names = getLogFileNames(log);
+  const { files } = await recoverLog(log, names, { stream: 'made', seq: 20, storedAtNs: 20n });
+  const writer = createLogWriter(files, {
     path: log,
     names,
     maxBytes: 1_000_000,
@@ -52,7 +52,7 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
   const persister = createPersister(telemetry, () => {});
   const stream = { created: 'made', firstSeq: 26, lastSeq: 40, messages: 15, bytes: 0, maxBytes: 1 };
   const bus = { consumerState: async () => ({ ackedSeq: 25, waiting: 15, stream, ...state }) };
-  const writeBatch = createBatchTaker(
+  const writeBatch = createBatchWriter(
     { format: 'json', acceptGapTo },
     { bus, names, persister, telemetry, publishDeadLetter: async () => {} },
   );

@@ -1,16 +1,16 @@
-import type { EventFilter, FileNames } from '@colonnade/audit-log';
-import { type Bus, type Delivery, DONE, type Verdict } from '@colonnade/bus';
+import type { EventFilter, LogFileNames } from '@colonnade/audit-log';
+import { type Bus, type Delivery, DONE, type MessageVerdict } from '@colonnade/bus';
 import { auditFileConsumer, type ConsumerDefinition } from '@colonnade/contracts';
 import type { PublishDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { LogFormat } from './line-format.ts';
-import { findOtherNumbering, timesIn } from './numbering.ts';
-import { gapEntry } from './open-log.ts';
-import { createSeenIds, type Hole, lostOf, type Plan, planBatch } from './plan.ts';
+import { createStoredTimesReader, findReusedSequence } from './numbering.ts';
+import { buildGapEntry } from './open-log.ts';
+import { type BatchPlan, createSeenIds, findLostRange, planBatch, type SequenceHole } from './plan.ts';
 import type { Persister } from './write-in-turn.ts';
-import type { Writer } from './writer.ts';
+import type { LogWriter } from './writer.ts';
 
-export type BatchTakerOptions = {
+export type BatchWriterOptions = {
   format: LogFormat;
   filter?: EventFilter | undefined;
   /** The sequence number up to which an operator has accepted missing records. */
@@ -20,7 +20,7 @@ export type BatchTakerOptions = {
 type Deps = {
   bus: Pick<Bus, 'consumerState'>;
   consumer?: ConsumerDefinition;
-  names: FileNames;
+  names: LogFileNames;
   publishDeadLetter: PublishDeadLetter;
   persister: Persister;
   telemetry: Telemetry;
@@ -35,15 +35,15 @@ const HOLE_RETRY_MS = 250;
 const HOLE_WAIT_MS = 4 * auditFileConsumer.ackWaitMs;
 
 /** Creates a function that writes one batch to the log and returns a verdict for each message. */
-export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
+export function createBatchWriter(options: BatchWriterOptions, deps: Deps) {
   const { bus, publishDeadLetter, persister, telemetry, consumer = auditFileConsumer } = deps;
   const seen = createSeenIds();
-  let openHole: (Hole & { sinceMs: number }) | undefined;
+  let openHole: (SequenceHole & { sinceMs: number }) | undefined;
   return async (
-    writer: Writer,
+    writer: LogWriter,
     batch: readonly Delivery[],
     signal: AbortSignal,
-  ): Promise<readonly Verdict[]> => {
+  ): Promise<readonly MessageVerdict[]> => {
     await startOverIfRenumbered(writer, batch, options, deps, signal);
     const plan = planBatch(batch, writer.point(), { ...options, seen });
     await publishPoison(plan, publishDeadLetter, writer.point().stream);
@@ -60,18 +60,18 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
     openHole.to = Math.min(openHole.to, plan.hole.to);
     const isOverdue = performance.now() - openHole.sinceMs > HOLE_WAIT_MS;
     const lostRange =
-      lostOf(openHole, await bus.consumerState(consumer)) ?? (isOverdue ? openHole : undefined);
+      findLostRange(openHole, await bus.consumerState(consumer)) ?? (isOverdue ? openHole : undefined);
     if (lostRange !== undefined) {
       if (lostRange.to > options.acceptGapTo) persister.refuse(lostRange);
       else await acceptGap(writer, lostRange, options, deps, signal);
     }
-    const retryLater: Verdict = { kind: 'later', delayMs: HOLE_RETRY_MS };
+    const retryLater: MessageVerdict = { kind: 'later', delayMs: HOLE_RETRY_MS };
     return batch.map(({ seq }) => (seq >= from ? retryLater : DONE));
   };
 }
 
 async function publishPoison(
-  plan: Plan,
+  plan: BatchPlan,
   publishDeadLetter: PublishDeadLetter,
   stream: string,
 ): Promise<void> {
@@ -81,38 +81,38 @@ async function publishPoison(
 }
 
 async function startOverIfRenumbered(
-  writer: Writer,
+  writer: LogWriter,
   batch: readonly Delivery[],
-  { format }: BatchTakerOptions,
+  { format }: BatchWriterOptions,
   { names, persister, telemetry }: Deps,
   signal: AbortSignal,
 ): Promise<void> {
   const point = writer.point();
-  const first = await findOtherNumbering(batch, point, timesIn(names));
+  const first = await findReusedSequence(batch, point, createStoredTimesReader(names));
   if (first === undefined) return;
   const position = { stream: point.stream, seq: first.seq - 1, storedAtNs: first.storedAtNs - 1n };
   const gap = { reason: 'stream_went_back', from: first.seq, to: point.seq, count: 0 } as const;
   await persister.persist(async () => {
     if (writer.point().seq !== position.seq) await writer.startOver(position);
-    await writer.append([gapEntry(gap, position, format)]);
+    await writer.append([buildGapEntry(gap, position, format)]);
   }, signal);
   telemetry.gapWritten({ backend: BACKEND_NAME, ...gap });
 }
 
 async function acceptGap(
-  writer: Writer,
-  { from, to }: Hole,
-  { format }: BatchTakerOptions,
+  writer: LogWriter,
+  { from, to }: SequenceHole,
+  { format }: BatchWriterOptions,
   { persister, telemetry }: Deps,
   signal: AbortSignal,
 ): Promise<void> {
   const gap = { reason: 'lost_from_stream', from, to, count: to - from + 1 } as const;
-  const entry = gapEntry(gap, { ...writer.point(), seq: to }, format);
+  const entry = buildGapEntry(gap, { ...writer.point(), seq: to }, format);
   await persister.persist(() => writer.append([entry]), signal);
   telemetry.gapWritten({ backend: BACKEND_NAME, ...gap });
 }
 
-function reportBatch(telemetry: Telemetry, batch: readonly Delivery[], { counts, poison }: Plan): void {
+function reportBatch(telemetry: Telemetry, batch: readonly Delivery[], { counts, poison }: BatchPlan): void {
   telemetry.counted(BACKEND_NAME, 'taken', counts.taken);
   telemetry.counted(BACKEND_NAME, 'again', counts.again);
   telemetry.counted(BACKEND_NAME, 'filtered', counts.filtered);

@@ -1,7 +1,7 @@
 import { pause } from '@colonnade/service-kit';
-import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { Telemetry } from '../telemetry.ts';
-import type { Hole } from './plan.ts';
+import type { SequenceHole } from './plan.ts';
 
 const BACKEND_NAME = 'file';
 const BACKOFF: Backoff = { firstMs: 50, maxMs: 2000 };
@@ -45,13 +45,13 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
           if (failure === undefined) telemetry.backendFailing(BACKEND_NAME, error);
           else telemetry.retryFailed(BACKEND_NAME, error);
           failure = `the log cannot be written: ${(error as NodeJS.ErrnoException).code ?? 'unknown'}`;
-          await pause(backoffMs(failures, BACKOFF), signal);
+          await pause(computeBackoffMs(failures, BACKOFF), signal);
           if (signal.aborted) throw error;
         }
       }
     },
     /** Reports a hole that blocks writing until an operator accepts it. Pass undefined to clear it. */
-    refuse(hole: Hole | undefined) {
+    refuse(hole: SequenceHole | undefined) {
       const reason = hole && `records ${hole.from} to ${hole.to} are gone from the stream`;
       if (hole !== undefined && reason !== refusal) {
         telemetry.gapRefused({ backend: BACKEND_NAME, from: hole.from, to: hole.to });

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
-import { namesOf } from '@colonnade/audit-log';
-import type { Entry } from './chunk.ts';
+import { getLogFileNames } from '@colonnade/audit-log';
+import type { LogEntry } from './chunk.ts';
 import { pruneRotated } from './prune.ts';
-import { recover } from './recover.ts';
-import { createWriter } from './writer.ts';
+import { recoverLog } from './recover.ts';
+import { createLogWriter } from './writer.ts';
 
 const folders: string[] = [];
 after(async () => {
@@ -20,12 +20,12 @@ async function openWriter(maxBytes = 1_000_000) {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-writer-'));
   folders.push(dir);
   const log = path.join(dir, 'audit.log');
-  const names = namesOf(log);
-  const { files } = await recover(log, names, { stream: 'made', seq: 0, storedAtNs: 0n });
+  const names = getLogFileNames(log);
+  const { files } = await recoverLog(log, names, { stream: 'made', seq: 0, storedAtNs: 0n });
   const rotated: string[] = [];
   const replaced: string[] = [];
   const losses: string[] = [];
-  const writer = createWriter(files, {
+  const writer = createLogWriter(files, {
     path: log,
     names,
     maxBytes,
@@ -40,7 +40,7 @@ async function openWriter(maxBytes = 1_000_000) {
   return { log, names, writer, rotated, replaced, losses };
 }
 
-const buildEntry = (seq: number, text = `line ${seq}`): Entry => ({
+const buildEntry = (seq: number, text = `line ${seq}`): LogEntry => ({
   kind: 'e',
   seq,
   storedAtNs: BigInt(seq),

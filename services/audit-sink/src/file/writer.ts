@@ -2,25 +2,25 @@ import { rename } from 'node:fs/promises';
 import path from 'node:path';
 import {
   type ChainPoint,
-  type FileNames,
-  type KnownStretches,
-  nextStamp,
-  noteStretches,
+  getNextRotationStamp,
+  type LogFileNames,
+  recordStretches,
+  type StretchCache,
 } from '@colonnade/audit-log';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
-import { buildChunk, type Chunk, countFitting, type Entry } from './chunk.ts';
-import { inodeOf, keepMode, writeAt } from './disk.ts';
-import { archiveJournal, begin, type OpenFiles } from './recover.ts';
+import { buildChunk, countEntriesThatFit, type LogChunk, type LogEntry } from './chunk.ts';
+import { inheritFileMode, statInode, writeAt } from './disk.ts';
+import { archiveJournal, type OpenFiles, startNewLog } from './recover.ts';
 
-export type WriterOptions = {
+export type LogWriterOptions = {
   path: string;
-  names: FileNames;
+  names: LogFileNames;
   /** The log is rotated before it would exceed this size. */
   maxBytes: number;
   /** Whether `append` syncs the log and the journal to disk before it returns. */
   sync: boolean;
   /** The search cache, which is told where routine records are written. */
-  known?: KnownStretches;
+  known?: StretchCache;
   onRotated: (file: string) => void;
   /** Called when another program has moved, deleted, truncated or appended to the log. */
   onReplaced: (change: 'moved' | 'deleted' | 'shrunk' | 'grown') => void;
@@ -28,17 +28,17 @@ export type WriterOptions = {
    * Builds gap entries for the lines that a log lost, based on its journal.
    * @param size the log's current size in bytes, or undefined if it is gone
    */
-  describeLoss: (journal: string, size: number | undefined) => Promise<readonly Entry[]>;
+  describeLoss: (journal: string, size: number | undefined) => Promise<readonly LogEntry[]>;
 };
 
 /** The only writer of a log. Calls must not overlap. */
-export type Writer = {
+export type LogWriter = {
   point(): ChainPoint;
   /**
    * Writes the entries, removing each from the array once it is written, so that a retry after an error continues with
    * the rest.
    */
-  append(entries: Entry[]): Promise<void>;
+  append(entries: LogEntry[]): Promise<void>;
   /** Starts a new file at the given stream position, for when the stream's sequence numbers have been reset. */
   startOver(point: Omit<ChainPoint, 'head'>): Promise<void>;
   /** Records the lines that were lost from a log that was truncated or missing at startup. */
@@ -53,19 +53,19 @@ type State = {
   /** Set if a write failed halfway, so that anything past `end` must be discarded. */
   torn: boolean;
   /** Gap records about the file itself, which are written before anything else. */
-  notes: Entry[];
+  notes: LogEntry[];
   /** Set when the old files are closed but the new ones could not be created, for example on a full disk. */
   beginNext?: (() => Promise<void>) | undefined;
 };
 
-export function createWriter(openFiles: OpenFiles, options: WriterOptions): Writer {
+export function createLogWriter(openFiles: OpenFiles, options: LogWriterOptions): LogWriter {
   const state: State = { files: openFiles, torn: false, notes: [] };
-  const append = async (entries: Entry[]) => {
+  const append = async (entries: LogEntry[]) => {
     while (entries.length + state.notes.length > 0) {
       await reopen(state, options);
       const { end } = state.files;
       const queue = state.notes.length > 0 ? state.notes : entries;
-      const fittingCount = countFitting(queue, options.maxBytes - end);
+      const fittingCount = countEntriesThatFit(queue, options.maxBytes - end);
       if (fittingCount === 0 && end > 0) {
         await rotate(state, options, state.files.point);
         continue;
@@ -88,9 +88,9 @@ export function createWriter(openFiles: OpenFiles, options: WriterOptions): Writ
   };
 }
 
-async function reopen(state: State, options: WriterOptions): Promise<void> {
+async function reopen(state: State, options: LogWriterOptions): Promise<void> {
   await state.beginNext?.();
-  const fileOnDisk = await inodeOf(options.path);
+  const fileOnDisk = await statInode(options.path);
   const { log, inode, end, point } = state.files;
   if (fileOnDisk?.inode !== inode || fileOnDisk.size < end) {
     const shrunk = fileOnDisk?.inode === inode;
@@ -108,11 +108,11 @@ async function reopen(state: State, options: WriterOptions): Promise<void> {
   state.torn = false;
 }
 
-async function rotate(state: State, options: WriterOptions, point: ChainPoint): Promise<void> {
+async function rotate(state: State, options: LogWriterOptions, point: ChainPoint): Promise<void> {
   const { names } = options;
   await state.beginNext?.();
   if (state.torn) await truncatePartialWrite(state.files);
-  const rotated = names.rotatedAt(nextStamp(await names.list(), Date.now()));
+  const rotated = names.rotatedAt(getNextRotationStamp(await names.list(), Date.now()));
   const journal = names.journalOf(rotated);
   // Rename the journal first, so that the next start can recognize and finish an interrupted rotation.
   await rename(names.journal, journal);
@@ -125,7 +125,7 @@ async function rotate(state: State, options: WriterOptions, point: ChainPoint): 
 
 async function startNextFile(
   state: State,
-  options: WriterOptions,
+  options: LogWriterOptions,
   { point, previous }: Pick<OpenFiles, 'point' | 'previous'>,
   onStarted: () => void | Promise<void>,
 ): Promise<void> {
@@ -133,24 +133,28 @@ async function startNextFile(
   // Close first, because a deleted log frees its disk space only once it is closed.
   await closeFiles(state.files);
   state.beginNext = async () => {
-    state.files = await begin(options.path, options.names, point, previous);
+    state.files = await startNewLog(options.path, options.names, point, previous);
     state.torn = false;
     state.beginNext = undefined;
     await onStarted();
-    await keepMode(state.files.log, previousStats.log);
-    await keepMode(state.files.journal, previousStats.journal);
+    await inheritFileMode(state.files.log, previousStats.log);
+    await inheritFileMode(state.files.journal, previousStats.journal);
   };
   await state.beginNext();
 }
 
-async function collectLoss(state: State, { names, describeLoss }: WriterOptions): Promise<void> {
+async function collectLoss(state: State, { names, describeLoss }: LogWriterOptions): Promise<void> {
   const journal = path.join(names.dir, state.files.previous);
-  const remainingLog = await inodeOf(journal.slice(0, -path.extname(journal).length));
+  const remainingLog = await statInode(journal.slice(0, -path.extname(journal).length));
   state.notes.push(...(await describeLoss(journal, remainingLog?.size)));
 }
 
 /** @returns false if the log has been deleted, in which case the chunk does not count as written */
-async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOptions): Promise<boolean> {
+async function writeChunk(
+  state: State,
+  chunk: LogChunk,
+  { sync, known }: LogWriterOptions,
+): Promise<boolean> {
   const { files } = state;
   const { log, journal, end, journalEnd } = files;
   state.torn = true;
@@ -175,7 +179,7 @@ async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOpt
   state.torn = false;
   // A new log may reuse the inode of a removed one.
   if (end === 0) known?.set(files.inode, []);
-  if (known !== undefined) noteStretches(known, files.inode, chunk.stretches);
+  if (known !== undefined) recordStretches(known, files.inode, chunk.stretches);
   return true;
 }
 

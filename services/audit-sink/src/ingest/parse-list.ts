@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import { readEvent, sliceItems } from '@colonnade/audit-log';
+import { parseAuditEvent, sliceEventListItems } from '@colonnade/audit-log';
 import { truncateEvent } from '@colonnade/audit-webhook';
 import { AUDIT_CLUSTER, ColonnadeError, type DeadLetterReason, LIMITS } from '@colonnade/contracts';
-import { canonicalBytes, parseValue, type Value, ValueError, type ValueObject } from '@colonnade/value';
+import { parseValue, toCanonicalBytes, type Value, ValueError, type ValueObject } from '@colonnade/value';
 import { isObject, maskCredentials } from './mask-credentials.ts';
 import type { SlimList } from './slim-list.ts';
 
@@ -31,7 +31,7 @@ export function parseLoosely(text: string): unknown {
  * and excessive nesting becomes a placeholder. The loss is acceptable because these request bodies are only recorded
  * for people to read.
  */
-export function normalise(parsed: unknown, maxDepth: number): Value {
+export function normalizeValue(parsed: unknown, maxDepth: number): Value {
   if (typeof parsed === 'string') return parsed.toWellFormed();
   if (typeof parsed === 'bigint') {
     return parsed >= INT64_MIN && parsed <= INT64_MAX ? parsed : parsed.toString();
@@ -39,10 +39,10 @@ export function normalise(parsed: unknown, maxDepth: number): Value {
   if (typeof parsed === 'number') return Number.isFinite(parsed) ? parsed : String(parsed);
   if (typeof parsed !== 'object' || parsed === null) return parsed as Value;
   if (maxDepth === 0) return '(nested too deep)';
-  if (Array.isArray(parsed)) return parsed.map((item) => normalise(item, maxDepth - 1));
+  if (Array.isArray(parsed)) return parsed.map((item) => normalizeValue(item, maxDepth - 1));
   const result: ValueObject = Object.create(null);
   for (const [key, value] of Object.entries(parsed))
-    result[key.toWellFormed()] = normalise(value, maxDepth - 1);
+    result[key.toWellFormed()] = normalizeValue(value, maxDepth - 1);
   return result;
 }
 
@@ -78,7 +78,7 @@ export function parseEventList({ text: body, slimmed }: SlimList, cluster: strin
   if (!list.normalised)
     return items.map((item, index) => ingestItem(item as Value, extraAnnotations, slimmed.has(index)));
   // Normalize only the offending events, and keep the others exactly as they are.
-  return sliceItems(text).map((item, index) => {
+  return sliceEventListItems(text).map((item, index) => {
     const { value, normalised } = parseOrNormalize(item, true);
     return ingestItem(
       value,
@@ -96,7 +96,7 @@ function parseOrNormalize(text: string, utf8: boolean): { value: Value; normalis
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     if (NORMALIZABLE_CODES.has(error.code))
-      return { value: normalise(parseLoosely(text), MAX_DEPTH), normalised: true };
+      return { value: normalizeValue(parseLoosely(text), MAX_DEPTH), normalised: true };
     throw new ColonnadeError('bad_request', `not valid JSON: ${error.code}`, { cause: error });
   }
 }
@@ -115,17 +115,17 @@ function requireListItems(list: unknown): readonly unknown[] {
 
 function ingestItem(item: Value, extraAnnotations: ValueObject, isSlimmed: boolean): IngestedItem {
   if (!isObject(item)) {
-    return { ok: false, payload: canonicalBytes(item), reason: 'not_an_event', detail: 'not an object' };
+    return { ok: false, payload: toCanonicalBytes(item), reason: 'not_an_event', detail: 'not an object' };
   }
   const annotations = { ...(isObject(item.annotations) ? item.annotations : {}), ...extraAnnotations };
   const event: ValueObject = { kind: 'Event', apiVersion: 'audit.k8s.io/v1', ...item, annotations };
-  let payload = canonicalBytes(maskCredentials(event));
+  let payload = toCanonicalBytes(maskCredentials(event));
   if (isSlimmed || payload.length > MAX_EVENT_BYTES) payload = truncateEvent(payload);
   if (payload.length > MAX_EVENT_BYTES) {
     const detail = `over ${MAX_EVENT_BYTES} bytes without its bodies`;
     return { ok: false, payload, reason: 'too_large', detail };
   }
-  const parsed = readEvent(payload);
+  const parsed = parseAuditEvent(payload);
   return parsed.ok
     ? { ok: true, payload }
     : { ok: false, payload, reason: parsed.reason, detail: parsed.detail };

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Bus } from '@colonnade/bus';
-import { auditSubject, type Call, ColonnadeError, startCall } from '@colonnade/contracts';
+import { auditSubject, type CallContext, ColonnadeError, startCall } from '@colonnade/contracts';
 import { storeDeadLetter } from '../dead-letters.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { IngestedItem } from './parse-list.ts';
@@ -31,7 +31,12 @@ export async function storeItems(
   return { stored, dead: items.length - stored };
 }
 
-async function storeItem(bus: Bus, item: IngestedItem, call: Call, telemetry: Telemetry): Promise<void> {
+async function storeItem(
+  bus: Bus,
+  item: IngestedItem,
+  call: CallContext,
+  telemetry: Telemetry,
+): Promise<void> {
   const msgId = `ingest:${createHash('sha256').update(item.payload).digest('hex')}`;
   const subject = auditSubject('audit-sink');
   if (item.ok) {

@@ -1,19 +1,19 @@
 import { X509Certificate } from 'node:crypto';
 import { type Authority, ColonnadeError } from '@colonnade/contracts';
 import type { Keyring } from '@colonnade/keyring';
-import type { Root } from '../generate/key-pairs.ts';
+import type { CaRoot } from '../generate/key-pairs.ts';
 import type { KeyThread } from '../generate/thread.ts';
-import type { DecryptedAuthority, Entries } from './entries.ts';
+import type { AuthorityStore, DecryptedAuthority } from './entries.ts';
 
 const ROOT_VALID_MS = 3650 * 86_400_000;
 
-export type Signer = { authority: Authority; root: Root };
+export type CaSigner = { authority: Authority; root: CaRoot };
 
 /** The certificate authorities. Every method can also throw errors from `State`. */
 export type Authorities = {
   list(): Promise<Authority[]>;
   /** @throws ColonnadeError `unprocessable` if there is no such CA */
-  signer(name: string): Promise<Signer>;
+  signer(name: string): Promise<CaSigner>;
   /** @throws ColonnadeError `already_exists` | `conflict` */
   create(request: Pick<Authority, 'name' | 'hosts' | 'names'>): Promise<Authority>;
   /**
@@ -25,7 +25,7 @@ export type Authorities = {
 
 /** @param store undefined if there is no root key */
 export function createAuthorities(
-  store: Entries | undefined,
+  store: AuthorityStore | undefined,
   keyring: Pick<Keyring, 'refresh' | 'isMoved'> | undefined,
   thread: KeyThread,
 ): Authorities {
@@ -56,7 +56,7 @@ export function createAuthorities(
     async signer(name) {
       const authority = await find(name);
       if (authority !== undefined)
-        return { authority: toAuthorityView(authority), root: authority.roots[0] as Root };
+        return { authority: toAuthorityView(authority), root: authority.roots[0] as CaRoot };
       throw new ColonnadeError('unprocessable', 'there is no such CA; "colonnade ca create" creates it');
     },
     async create({ name, hosts, names }) {

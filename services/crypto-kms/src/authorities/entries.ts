@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { AUTHORITY_RULES, AUTHORITY_STATES, int, zAuthorityName } from '@colonnade/contracts';
-import { openKey, type RootKey, type State, sealKey, zSealedKey } from '@colonnade/keyring';
+import { type KmsState, openKey, type RootKey, sealKey, zSealedKey } from '@colonnade/keyring';
 import { z } from 'zod';
-import type { Root } from '../generate/key-pairs.ts';
+import type { CaRoot } from '../generate/key-pairs.ts';
 
 /**
  * Each CA is stored as one entry, `authorities/NAME.STEP.json`. A rotation step creates the next entry and removes the
@@ -22,9 +22,9 @@ const zEntry = z.strictObject({
 type Entry = z.output<typeof zEntry>;
 
 /** A CA with its keys decrypted. */
-export type DecryptedAuthority = Omit<Entry, 'format' | 'roots'> & { roots: readonly Root[] };
+export type DecryptedAuthority = Omit<Entry, 'format' | 'roots'> & { roots: readonly CaRoot[] };
 
-export type Entries = {
+export type AuthorityStore = {
   /**
    * Returns the CAs sorted by name.
    * @throws ColonnadeError `misconfigured` if an entry was modified or the root key is wrong
@@ -38,11 +38,11 @@ export type Entries = {
  * Decrypts all entries, and re-encrypts any that use the old root key.
  * @throws ColonnadeError `misconfigured`
  */
-export async function openEntries(
-  state: State,
+export async function openAuthorityStore(
+  state: KmsState,
   root: RootKey,
   oldRoot: RootKey | undefined,
-): Promise<Entries> {
+): Promise<AuthorityStore> {
   state.open(GROUP);
   // Cache decrypted keys, so that they stay usable if another process changes the root key.
   const secrets = new Map<string, Uint8Array>();
@@ -81,7 +81,7 @@ export async function openEntries(
   };
 }
 
-async function readLatest(state: State): Promise<Entry[]> {
+async function readLatest(state: KmsState): Promise<Entry[]> {
   await state.refresh();
   const files = state.list(GROUP).sort();
   const latest = new Map(files.map((file) => [file.slice(0, file.indexOf('.')), file]));
@@ -95,7 +95,7 @@ async function readLatest(state: State): Promise<Entry[]> {
   return existing.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-async function removeEarlier(state: State, latest: Pick<Entry, 'name' | 'step'>): Promise<void> {
+async function removeEarlier(state: KmsState, latest: Pick<Entry, 'name' | 'step'>): Promise<void> {
   for (const file of state.list(GROUP)) {
     const entryPath = `${GROUP}/${file}`;
     if (file.startsWith(`${latest.name}.`) && entryPath < getEntryPath(latest)) await state.remove(entryPath);

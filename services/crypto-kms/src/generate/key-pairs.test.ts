@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { test } from 'node:test';
-import { KEY_PAIRS } from './key-pairs.ts';
+import { KEY_PAIR_GENERATORS } from './key-pairs.ts';
 
 const DAY_MS = 86_400_000;
 
 async function issue(rootDays: number, days: number, names = ['web.example']) {
-  const root = await KEY_PAIRS.root({ name: 'internal', validMs: rootDays * DAY_MS });
-  const { cert } = await KEY_PAIRS.certificate({ ca: 'internal', root, names, validMs: days * DAY_MS });
+  const root = await KEY_PAIR_GENERATORS.root({ name: 'internal', validMs: rootDays * DAY_MS });
+  const { cert } = await KEY_PAIR_GENERATORS.certificate({
+    ca: 'internal',
+    root,
+    names,
+    validMs: days * DAY_MS,
+  });
   return { root: new X509Certificate(root.cert), cert: new X509Certificate(cert) };
 }
 

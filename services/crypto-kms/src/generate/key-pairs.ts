@@ -16,17 +16,17 @@ const COMMON_NAME_LENGTH = 64;
 const GRACE_MS = 86_400_000;
 
 /** A CA's root certificate. `secret` is its key's 32-byte private scalar. */
-export type Root = { cert: string; secret: Uint8Array };
+export type CaRoot = { cert: string; secret: Uint8Array };
 
 /** The generators that run in the worker thread. Keys and certificates are in PEM format. */
-export const KEY_PAIRS = {
+export const KEY_PAIR_GENERATORS = {
   async sshKey(_: null): Promise<{ private: string; public: string }> {
     const { privateKey, publicKey } = getKeys(randomBytes(32));
     // Unlike OpenSSH, the library writes a blank line after the header.
     return { private: privateKey.replace('-----\n\n', '-----\n'), public: publicKey };
   },
 
-  async root({ name, validMs }: { name: string; validMs: number }): Promise<Root> {
+  async root({ name, validMs }: { name: string; validMs: number }): Promise<CaRoot> {
     const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
     const cert = await x509.X509CertificateGenerator.createSelfSigned({
       ...buildCommonCertFields(validMs),
@@ -45,7 +45,7 @@ export const KEY_PAIRS = {
   },
 
   /** Issues a certificate with a new key, valid for both server and client authentication. */
-  async certificate(request: { ca: string; root: Root; names: readonly string[]; validMs: number }) {
+  async certificate(request: { ca: string; root: CaRoot; names: readonly string[]; validMs: number }) {
     const { ca, root, names, validMs } = request;
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     const spki = new x509.PublicKey(publicKey.export({ type: 'spki', format: 'der' }));
@@ -76,12 +76,12 @@ export const KEY_PAIRS = {
  */
 let lastSigner: { cert: string; signer: Awaited<ReturnType<typeof readSigner>> } | undefined;
 
-async function getCachedSigner(root: Root) {
+async function getCachedSigner(root: CaRoot) {
   if (lastSigner?.cert !== root.cert) lastSigner = { cert: root.cert, signer: await readSigner(root) };
   return lastSigner.signer;
 }
 
-async function readSigner({ cert, secret }: Root) {
+async function readSigner({ cert, secret }: CaRoot) {
   const { subjectName: name, publicKey, notAfter } = new x509.X509Certificate(cert);
   const jwk = {
     ...new X509Certificate(cert).publicKey.export({ format: 'jwk' }),

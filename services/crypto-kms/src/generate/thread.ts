@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { KEY_PAIRS } from './key-pairs.ts';
+import type { KEY_PAIR_GENERATORS } from './key-pairs.ts';
 
-type Generators = typeof KEY_PAIRS;
-export type WorkerRequest = { id: number; kind: keyof Generators; asked: unknown };
-export type Reply = { id: number; made?: unknown; error?: unknown };
+type Generators = typeof KEY_PAIR_GENERATORS;
+export type KeyWorkerRequest = { id: number; kind: keyof Generators; asked: unknown };
+export type KeyWorkerReply = { id: number; made?: unknown; error?: unknown };
 
 export type KeyThread = AsyncDisposable & {
   /** @throws ColonnadeError `internal` */
@@ -19,14 +19,14 @@ export type KeyThread = AsyncDisposable & {
  * libraries.
  */
 export function createKeyThread(): KeyThread {
-  const pendingReplies = new Map<number, (reply: Reply) => void>();
+  const pendingReplies = new Map<number, (reply: KeyWorkerReply) => void>();
   let worker: Worker | undefined;
   let lastId = 0;
 
   const start = (): Worker => {
     const newWorker = new Worker(new URL('./worker.ts', import.meta.url));
     let error: unknown;
-    newWorker.on('message', (reply: Reply) => pendingReplies.get(reply.id)?.(reply));
+    newWorker.on('message', (reply: KeyWorkerReply) => pendingReplies.get(reply.id)?.(reply));
     newWorker.on('error', (workerError) => {
       error = workerError;
     });
@@ -40,8 +40,8 @@ export function createKeyThread(): KeyThread {
     async make(kind, params) {
       const id = ++lastId;
       worker ??= start();
-      worker.postMessage({ id, kind, asked: params } satisfies WorkerRequest);
-      const { made, error } = await new Promise<Reply>((resolve) => pendingReplies.set(id, resolve));
+      worker.postMessage({ id, kind, asked: params } satisfies KeyWorkerRequest);
+      const { made, error } = await new Promise<KeyWorkerReply>((resolve) => pendingReplies.set(id, resolve));
       pendingReplies.delete(id);
       if (made === undefined)
         throw new ColonnadeError('internal', 'a key pair could not be generated', { cause: error });

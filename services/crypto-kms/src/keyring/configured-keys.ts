@@ -1,13 +1,13 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
-import { ColonnadeError, PILLARS_KEY, quantity } from '@colonnade/contracts';
-import type { State } from '@colonnade/keyring';
+import { ColonnadeError, formatQuantity, PILLARS_KEY } from '@colonnade/contracts';
+import type { KmsState } from '@colonnade/keyring';
 import {
+  createFixedKeys,
   decodeBase64,
-  fixedKeys,
   KEY_BYTES,
   type Kek,
+  type KekProvider,
   type Keyring,
-  type Keys,
   openKeyring,
   type RootKey,
   toRootKey,
@@ -18,7 +18,7 @@ import type { Telemetry } from '../telemetry.ts';
 import { runKeyCommand } from './key-command.ts';
 
 /** Without `root`, crypto-kms has no keyring. `warning` comes from a key command. */
-export type ConfiguredRoots = {
+export type ConfiguredRootKeys = {
   root: RootKey | undefined;
   oldRoot: RootKey | undefined;
   warning?: string | undefined;
@@ -31,15 +31,15 @@ export type ConfiguredRoots = {
  */
 export async function openKeys(
   config: KmsConfig,
-  { root, oldRoot }: ConfiguredRoots,
-  state: State,
+  { root, oldRoot }: ConfiguredRootKeys,
+  state: KmsState,
   telemetry: Telemetry,
-): Promise<{ keys: Keys; keyring: Keyring | undefined }> {
+): Promise<{ keys: KekProvider; keyring: Keyring | undefined }> {
   const kek = loadKek({ file: config.kekFile, base64: config.kekBase64?.reveal(), kid: config.kid });
   if (root === undefined) {
     if (kek === undefined) telemetry.keyMissing();
     else telemetry.keyLoaded(kek.kid);
-    return { keys: fixedKeys(kek), keyring: undefined };
+    return { keys: createFixedKeys(kek), keyring: undefined };
   }
   const keyring = await openKeyring({
     state,
@@ -57,7 +57,7 @@ export async function openKeys(
  * Loads the root keys. Call this only at startup, because repeating a key command can lock an HSM.
  * @throws ColonnadeError `misconfigured`
  */
-export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRoots> {
+export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRootKeys> {
   const { key: root, warning } = await loadRootKey('KMS_ROOT_KEY', {
     file: config.rootKeyFile,
     base64: config.rootKeyBase64?.reveal(),
@@ -147,7 +147,7 @@ function toKey(bytes: Buffer | undefined, setting: string, label: string): KeyOb
   try {
     if (bytes.length === KEY_BYTES) return createSecretKey(bytes);
     throw misconfigured(
-      `${setting} holds ${quantity(bytes.length, 'byte')}, but the ${label} must be exactly ${KEY_BYTES}; ${GENERATE_KEY_HINT}`,
+      `${setting} holds ${formatQuantity(bytes.length, 'byte')}, but the ${label} must be exactly ${KEY_BYTES}; ${GENERATE_KEY_HINT}`,
     );
   } finally {
     bytes.fill(0);

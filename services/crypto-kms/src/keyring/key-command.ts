@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { ColonnadeError } from '@colonnade/contracts';
-import { explainKeyCommand, KEY_COMMAND_LIMIT_S, withoutKeys } from '@colonnade/keyring';
+import { describeKeyCommandFailure, KEY_COMMAND_TIMEOUT_S, redactStderrTail } from '@colonnade/keyring';
 
 type Options = { limitS?: number | undefined; env?: Readonly<Record<string, string>>; signal?: AbortSignal };
 
@@ -20,8 +20,8 @@ export async function runKeyCommand(
   timeoutS?: number,
 ): Promise<{ printed: string; warning: string | undefined }> {
   const { ending, printed, errors } = await tryKeyCommand(command, setting, { limitS: timeoutS });
-  if (ending === 0) return { printed, warning: warningIn(errors) };
-  throw new ColonnadeError('misconfigured', `${setting} ${explainKeyCommand(ending, errors)}`);
+  if (ending === 0) return { printed, warning: findKeyWarning(errors) };
+  throw new ColonnadeError('misconfigured', `${setting} ${describeKeyCommandFailure(ending, errors)}`);
 }
 
 /**
@@ -31,7 +31,7 @@ export async function runKeyCommand(
 export async function tryKeyCommand(
   command: string,
   setting: string,
-  { limitS = KEY_COMMAND_LIMIT_S, env, signal: stopSignal }: Options,
+  { limitS = KEY_COMMAND_TIMEOUT_S, env, signal: stopSignal }: Options,
 ): Promise<KeyCommandResult> {
   // Use a separate process group, so that a timeout kills the whole pipeline.
   const child = spawn('/bin/sh', ['-c', command], {
@@ -55,9 +55,9 @@ export async function tryKeyCommand(
 }
 
 /** Finds the line in which a command warns of a problem that doesn't yet make it fail. */
-export function warningIn(stderr: string): string | undefined {
+export function findKeyWarning(stderr: string): string | undefined {
   const warning = /^root key warning: (.+)$/mu.exec(stderr)?.[1];
-  return warning === undefined ? undefined : withoutKeys(warning);
+  return warning === undefined ? undefined : redactStderrTail(warning);
 }
 
 function killGroup(leader: number): void {

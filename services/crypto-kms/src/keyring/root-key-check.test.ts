@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { folderState, type State } from '@colonnade/keyring';
+import { createFolderState, type KmsState } from '@colonnade/keyring';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { readKmsConfig } from '../config.ts';
 import { loadRootKeys } from './configured-keys.ts';
@@ -17,9 +17,9 @@ async function prepare(t: TestContext) {
   const temp = await tempDir('root-key-check');
   t.after(() => temp[Symbol.asyncDispose]());
   const [script, runs] = [path.join(temp.path, 'unwrap'), path.join(temp.path, 'runs')];
-  const state = folderState(temp.path);
+  const state = createFolderState(temp.path);
   const setScript = (text: string) => Promise.all([writeFile(script, text), writeFile(runs, '')]);
-  async function open(env: Record<string, string> = {}, sharedState: State = state) {
+  async function open(env: Record<string, string> = {}, sharedState: KmsState = state) {
     const config = readKmsConfig({
       KMS_STATE_DIR: temp.path,
       NATS_NKEY_SEED: 'unused',
@@ -29,7 +29,7 @@ async function prepare(t: TestContext) {
     return await openRootKeyCheck(config, await loadRootKeys(config), sharedState, { rootKeyAtRisk() {} });
   }
   /** Starts a replica, and returns a function that runs one check. */
-  async function start(sharedState?: State) {
+  async function start(sharedState?: KmsState) {
     const check = await open({}, sharedState);
     assert.ok(check);
     return async () => {

@@ -1,12 +1,18 @@
 // A running crypto-kms holds its root key in memory, so a broken protector would go unnoticed until the next start.
 import { hostname } from 'node:os';
 import { ColonnadeError, clipText, type Vitals } from '@colonnade/contracts';
-import { decodeBase64, explainKeyCommand, type RootKey, type State, withoutKeys } from '@colonnade/keyring';
+import {
+  decodeBase64,
+  describeKeyCommandFailure,
+  type KmsState,
+  type RootKey,
+  redactStderrTail,
+} from '@colonnade/keyring';
 import { z } from 'zod';
 import type { KmsConfig } from '../config.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { ConfiguredRoots } from './configured-keys.ts';
-import { tryKeyCommand, warningIn } from './key-command.ts';
+import type { ConfiguredRootKeys } from './configured-keys.ts';
+import { findKeyWarning, tryKeyCommand } from './key-command.ts';
 
 type Report = NonNullable<Vitals['root_key']>;
 type Result = Omit<Report, 'at_ms'>;
@@ -35,8 +41,8 @@ const OK: Result = { state: 'ok', cause: '' };
  */
 export async function openRootKeyCheck(
   config: KmsConfig,
-  { root, oldRoot, warning }: ConfiguredRoots,
-  state: State,
+  { root, oldRoot, warning }: ConfiguredRootKeys,
+  state: KmsState,
   telemetry: Pick<Telemetry, 'rootKeyAtRisk'>,
 ): Promise<RootKeyCheck | undefined> {
   const commands = [
@@ -90,14 +96,14 @@ async function check({ name, command, root }: KeyCommand, signal: AbortSignal): 
   const env = { RETRY_EXIT_CODE: String(RETRY_EXIT_CODE) };
   const { ending, printed, errors } = await tryKeyCommand(command, name, { env, signal });
   if (ending !== 0) {
-    const cause = `${name} ${explainKeyCommand(ending, errors)}`;
+    const cause = `${name} ${describeKeyCommandFailure(ending, errors)}`;
     return { state: ending === RETRY_EXIT_CODE ? 'failed' : 'paused', cause };
   }
   // A pipeline such as `hsm-tool | base64` exits with 0 even after a wrong PIN, so this isn't safe to repeat either.
   if (!decodeBase64(printed)?.equals(root.key.export())) {
     const message = `${name} no longer prints the key that crypto-kms started with`;
-    return { state: 'paused', cause: [message, withoutKeys(errors)].filter(Boolean).join(': ') };
+    return { state: 'paused', cause: [message, redactStderrTail(errors)].filter(Boolean).join(': ') };
   }
-  const warning = warningIn(errors);
+  const warning = findKeyWarning(errors);
   return warning === undefined ? OK : { state: 'warning', cause: warning };
 }

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
+import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { startJob } from '@colonnade/service-kit/jobs';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { maintainKey, type RecordOwnAct } from './rotation.ts';
+import { type KeyActionRecorder, maintainKey } from './rotation.ts';
 
 const root = toRootKey(createSecretKey(randomBytes(32)));
-const record: RecordOwnAct = (_act, _version, work) => work();
+const record: KeyActionRecorder = (_act, _version, work) => work();
 const silent = {
   record,
   dateGuard: { trustedNowMs: Date.now },
@@ -21,7 +21,7 @@ const silent = {
 
 test('rotates a key that is old enough, once across all replicas', async () => {
   await using dir = await tempDir('rotation');
-  const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 200 };
+  const options = { state: createFolderState(dir.path), name: 'pillars', root, prepublishMs: 200 };
   const rings = await Promise.all([openKeyring(options), openKeyring(options)]);
   const rotatedKids: string[] = [];
   const errors: unknown[] = [];
@@ -40,7 +40,7 @@ test('rotates a key that is old enough, once across all replicas', async () => {
 
 test('only loads versions from other replicas if there is no maximum age', async () => {
   await using dir = await tempDir('rotation');
-  const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
+  const options = { state: createFolderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
   const [localKeyring, otherKeyring] = [await openKeyring(options), await openKeyring(options)];
   const versionCounts: number[] = [];
   const onRefreshed = (versions: readonly unknown[]) => void versionCounts.push(versions.length);
@@ -52,14 +52,14 @@ test('only loads versions from other replicas if there is no maximum age', async
 
 test('does nothing automatically that cannot be audited', async () => {
   await using dir = await tempDir('rotation');
-  const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
+  const options = { state: createFolderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
   const keyring = await openKeyring(options);
   await keyring.rotate();
   await keyring.setMinVersion(2);
   await keyring.destroy(1, 0);
   const auditedActions: string[] = [];
   let isBusDown = true;
-  const recordAction: RecordOwnAct = (act, version, work) => {
+  const recordAction: KeyActionRecorder = (act, version, work) => {
     auditedActions.push(`${act} ${version}`);
     if (isBusDown) throw new ColonnadeError('bus_unavailable', 'the stream is away');
     return work();
@@ -85,7 +85,7 @@ const [MINUTE_MS, HOUR_MS, MONTH_MS] = [60_000, 3_600_000, 30 * 86_400_000];
 async function scheduleIdentityKey(dir: string) {
   const clock = { ms: 1_800_000_000_000 };
   const nowMs = () => clock.ms;
-  const state = folderState(dir);
+  const state = createFolderState(dir);
   const keyring = await openKeyring({ state, name: 'identity', root, prepublishMs: MINUTE_MS, nowMs });
   const statesAfter = async (ms: number) => {
     clock.ms += ms;
@@ -137,7 +137,7 @@ test('a wrong date neither erases a version nor brings a barred one back', async
   await using dir = await tempDir('rotation');
   let nowMs = MONTH_MS;
   const keyring = await openKeyring({
-    state: folderState(dir.path),
+    state: createFolderState(dir.path),
     name: 'pillars',
     root,
     prepublishMs: 0,

@@ -1,12 +1,12 @@
 import type { Auditor } from '@colonnade/audit';
 import { isFromFuture, toColonnadeError } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
-import { MAX_NOTICE_MS, versionRef } from '@colonnade/keyring';
+import { formatVersionRef, MAX_NOTICE_MS } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
-import { auditedChange } from '../audit-trail.ts';
+import { runAuditedChange } from '../audit-trail.ts';
 
 /** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
-export type RecordOwnAct = (
+export type KeyActionRecorder = (
   action: 'rotate' | 'erase',
   version: number | undefined,
   work: () => Promise<KeyVersion>,
@@ -20,7 +20,7 @@ export type RotationOptions = {
   /** Whether other systems cache the key's public part, and so need an hour's notice of the next version. */
   isPublic?: boolean;
   /** Audits each action. An action that can't be audited doesn't run. */
-  record: RecordOwnAct;
+  record: KeyActionRecorder;
   onRotated: (version: KeyVersion) => void;
   onRefreshed: (versions: readonly KeyVersion[]) => void;
   onErased: (version: KeyVersion) => void;
@@ -61,15 +61,15 @@ function isMisdated(versions: readonly KeyVersion[], nowMs: number): boolean {
 }
 
 /** Audits the service's own actions on a key just like an admin's: once before the action and once after. */
-export function recordOwnActs(auditor: Auditor, key: string): RecordOwnAct {
+export function createKeyActionRecorder(auditor: Auditor, key: string): KeyActionRecorder {
   return (action, version, work) => {
-    const name = version === undefined ? key : versionRef(key, version);
+    const name = version === undefined ? key : formatVersionRef(key, version);
     const span = auditor.begin({
       verb: `key.${action}`,
       requestURI: `/keys/${key}`,
       user: { username: 'crypto-kms', groups: ['colonnade:services'] },
       objectRef: { resource: 'keys', name, subresource: action },
     });
-    return auditedChange(span, work);
+    return runAuditedChange(span, work);
   };
 }

@@ -1,6 +1,6 @@
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   kmsDestroyKey,
   kmsListKeys,
@@ -9,8 +9,8 @@ import {
   kmsUndestroyKey,
 } from '@colonnade/contracts';
 import type { Keyring } from '@colonnade/keyring';
-import { versionRef } from '@colonnade/keyring';
-import { auditedChange } from '../audit-trail.ts';
+import { formatVersionRef } from '@colonnade/keyring';
+import { runAuditedChange } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Telemetry } from '../telemetry.ts';
 
@@ -30,48 +30,48 @@ export function keyRoutes(
   const changeVersion = <T>(
     endpoint: VersionEndpoint,
     message: { grant: string; name: string; version: number },
-    call: Call,
+    call: CallContext,
     work: (keyring: Keyring) => Promise<T>,
   ) => {
     const { name, version } = message;
     const subresource = endpoint.grant.slice('key.'.length);
-    const objectRef = { resource: 'keys', name: versionRef(name, version), subresource };
-    return guard({ endpoint, message, call, objectRef }, auditedChange<T>, async () =>
+    const objectRef = { resource: 'keys', name: formatVersionRef(name, version), subresource };
+    return guard({ endpoint, message, call, objectRef }, runAuditedChange<T>, async () =>
       work(requireKeyring(keyrings, name)),
     );
   };
   return [
-    route(kmsListKeys, async () => {
+    createRoute(kmsListKeys, async () => {
       for (const keyring of keyrings) await keyring.refresh();
       const keys = keyrings.map((keyring) => {
         return { name: keyring.name, min_version: keyring.minVersion(), versions: [...keyring.versions()] };
       });
       return { keys };
     }),
-    route(kmsRotateKey, (message, call) => {
+    createRoute(kmsRotateKey, (message, call) => {
       const { name } = message;
       const objectRef = { resource: 'keys', name, subresource: 'rotate' };
-      return guard({ endpoint: kmsRotateKey, message, call, objectRef }, auditedChange, async () => {
+      return guard({ endpoint: kmsRotateKey, message, call, objectRef }, runAuditedChange, async () => {
         const version = await requireKeyring(keyrings, name).rotate();
         telemetry.keyRotated(version);
         return { version };
       });
     }),
-    route(kmsSetMinVersion, (request, call) =>
+    createRoute(kmsSetMinVersion, (request, call) =>
       changeVersion(kmsSetMinVersion, request, call, async (key) => {
         await key.setMinVersion(request.version);
         telemetry.minVersionSet(request);
         return {};
       }),
     ),
-    route(kmsDestroyKey, (request, call) =>
+    createRoute(kmsDestroyKey, (request, call) =>
       changeVersion(kmsDestroyKey, request, call, async (key) => {
         const version = await key.destroy(request.version, undoMs);
         telemetry.keyDestroyed(version);
         return { version };
       }),
     ),
-    route(kmsUndestroyKey, (request, call) =>
+    createRoute(kmsUndestroyKey, (request, call) =>
       changeVersion(kmsUndestroyKey, request, call, async (key) => {
         const version = await key.undestroy(request.version);
         telemetry.keyUndestroyed(version);

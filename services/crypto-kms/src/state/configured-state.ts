@@ -2,12 +2,12 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { State } from '@colonnade/keyring';
-import { COPY_FILE, openStateDir, openStreamState, type ReplicaOptions } from '@colonnade/keyring';
+import type { KmsState } from '@colonnade/keyring';
+import { openStateDir, openStreamState, type ReplicaOptions, STREAM_COPY_FILE } from '@colonnade/keyring';
 import type { NeededFile } from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
-import type { ConfiguredRoots } from '../keyring/configured-keys.ts';
-import { openUsedGrants, type UsedGrants, usedGrantsInStream } from '../spent-tokens.ts';
+import type { ConfiguredRootKeys } from '../keyring/configured-keys.ts';
+import { createStreamUsedGrants, openUsedGrants, type UsedGrants } from '../spent-tokens.ts';
 import { watchStateFolder } from './needed-files.ts';
 
 /**
@@ -16,21 +16,21 @@ import { watchStateFolder } from './needed-files.ts';
  */
 export async function openConfiguredState(
   config: KmsConfig,
-  roots: ConfiguredRoots,
+  roots: ConfiguredRootKeys,
   connect: () => Promise<Bus>,
-): Promise<{ shared: State; usedGrants: UsedGrants; listFiles(): NeededFile[] }> {
+): Promise<{ shared: KmsState; usedGrants: UsedGrants; listFiles(): NeededFile[] }> {
   const { stateDir } = config;
   openStateDir(stateDir);
   if (config.state === 'stream') {
     const bus = await connect();
     return {
-      shared: await openStreamState(replicaOptionsOf(config, roots, bus)),
-      usedGrants: usedGrantsInStream(bus),
+      shared: await openStreamState(buildReplicaOptions(config, roots, bus)),
+      usedGrants: createStreamUsedGrants(bus),
       listFiles: () => [],
     };
   }
   // A process that kept using the folder would create keys that no other process has.
-  if (existsSync(path.join(stateDir, COPY_FILE))) {
+  if (existsSync(path.join(stateDir, STREAM_COPY_FILE))) {
     const fix = 'set KMS_STATE=stream, or move it back with `node scripts/kms-state.ts to-folder`';
     throw new ColonnadeError('misconfigured', `the state in ${stateDir} was moved to a stream: ${fix}`);
   }
@@ -42,9 +42,9 @@ export async function openConfiguredState(
  * Builds the options for stream state from the settings.
  * @throws ColonnadeError `misconfigured` if there is no root key
  */
-export function replicaOptionsOf(
+export function buildReplicaOptions(
   config: KmsConfig,
-  { root, oldRoot }: ConfiguredRoots,
+  { root, oldRoot }: ConfiguredRootKeys,
   bus: Bus,
 ): ReplicaOptions {
   if (root !== undefined) return { bus, root, oldRoot, dir: config.stateDir };

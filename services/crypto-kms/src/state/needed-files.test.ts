@@ -4,7 +4,7 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
 import { openKeyring, toRootKey } from '@colonnade/keyring';
-import { keepCopies } from '@colonnade/service-kit/restart';
+import { trackFileCopies } from '@colonnade/service-kit/restart';
 import { z } from 'zod';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { listKeyFiles, watchStateFolder } from './needed-files.ts';
@@ -66,7 +66,7 @@ test('a configured KEK file is needed even if there is a keyring', async () => {
   await using dir = await tempDir('needed');
   const [kekFile, rootKeyFile] = [path.join(dir.path, 'kek'), path.join(dir.path, 'root')];
   for (const file of [kekFile, rootKeyFile]) writeFileSync(file, randomBytes(32), { mode: 0o600 });
-  const list = keepCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
+  const list = trackFileCopies(() => listKeyFiles({ kekFile, rootKeyFile, kid: 'k' }));
   const listProblems = () => list().flatMap((file) => file.findFault() ?? []);
   assert.deepEqual(listProblems(), []);
   rmSync(kekFile);

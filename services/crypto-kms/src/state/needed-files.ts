@@ -1,7 +1,12 @@
 import { existsSync, globSync } from 'node:fs';
 import path from 'node:path';
-import { folderState, isSameVersion, type RootKey, type State } from '@colonnade/keyring';
-import { checkJson, type FileRule, keepCopies, type NeededFile } from '@colonnade/service-kit/restart';
+import { createFolderState, isSameKeyVersion, type KmsState, type RootKey } from '@colonnade/keyring';
+import {
+  checkJson,
+  type NeededFile,
+  type NeededFileRule,
+  trackFileCopies,
+} from '@colonnade/service-kit/restart';
 import type { KmsConfig } from '../config.ts';
 import { loadKek } from '../keyring/configured-keys.ts';
 
@@ -12,7 +17,7 @@ export function listKeyFiles({
   rootKeyFile,
   kekFile,
   kid,
-}: Pick<KmsConfig, 'rootKeyFile' | 'kekFile' | 'kid'>): FileRule[] {
+}: Pick<KmsConfig, 'rootKeyFile' | 'kekFile' | 'kid'>): NeededFileRule[] {
   return [rootKeyFile, kekFile].flatMap((file) => {
     if (file === undefined) return [];
     const check = (_: Buffer, previous: Buffer) => {
@@ -32,8 +37,8 @@ export function listKeyFiles({
 export function watchStateFolder(
   dir: string,
   root: RootKey | undefined,
-): { state: State; listFiles(): NeededFile[] } {
-  const folder = folderState(dir);
+): { state: KmsState; listFiles(): NeededFile[] } {
+  const folder = createFolderState(dir);
   const kinds = Object.entries(buildRulesByPattern(dir, root));
   const listRules = (find: (pattern: string) => string[]) =>
     kinds.flatMap(([pattern, buildRule]) =>
@@ -41,12 +46,12 @@ export function watchStateFolder(
         .map(folder.place)
         .map((file) => ({ path: file, isPrivate: true, check: checkJson, ...buildRule(file) })),
     );
-  const copies = keepCopies(() => listRules((pattern) => globSync(pattern, { cwd: dir })));
+  const copies = trackFileCopies(() => listRules((pattern) => globSync(pattern, { cwd: dir })));
   const update = (name: string) => () => {
     for (const rule of listRules((pattern) => (path.matchesGlob(name, pattern) ? [name] : [])))
       copies.update(rule);
   };
-  const state: State = {
+  const state: KmsState = {
     ...folder,
     create: (name, schema, content) => folder.create(name, schema, content).finally(update(name)),
     replace: (name, schema, content) => folder.replace(name, schema, content).finally(update(name)),
@@ -59,9 +64,9 @@ export function watchStateFolder(
 function buildRulesByPattern(
   dir: string,
   root: RootKey | undefined,
-): Record<string, (file: string) => Partial<FileRule>> {
+): Record<string, (file: string) => Partial<NeededFileRule>> {
   const checkVersion = (content: Buffer, previous: Buffer) =>
-    isSameVersion(content, previous, root) ? undefined : KEY_MISMATCH_MESSAGE;
+    isSameKeyVersion(content, previous, root) ? undefined : KEY_MISMATCH_MESSAGE;
   const hasLaterStep = (name: string) =>
     globSync(`${name.split('.')[0]}.*.json`, { cwd: path.join(dir, 'authorities') }).some(
       (other) => other > name,

@@ -1,9 +1,14 @@
 import { hash, timingSafeEqual } from 'node:crypto';
-import { type Route, route } from '@colonnade/bus';
-import { ColonnadeError, kmsDeliverTask, kmsPermitDelivery, type Ungranted } from '@colonnade/contracts';
-import { audited, auditedVerify, type BeginAs } from '../audit-trail.ts';
+import { createRoute, type Route } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  kmsDeliverTask,
+  kmsPermitDelivery,
+  type RequestWithoutGrant,
+} from '@colonnade/contracts';
+import { type BeginAuditSpan, runAudited, verifyWithAudit } from '../audit-trail.ts';
 import type { Mac } from '../mac-key.ts';
-import { checkAudience, type IdentityDeps, userOf } from './routes.ts';
+import { checkAudience, type IdentityDeps, toAuditUser } from './routes.ts';
 import type { SigningKeys } from './signing-keys.ts';
 
 type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard' | 'trail'> & {
@@ -20,11 +25,11 @@ export function deliveryRoutes(deps: DeliveryDeps): Route[] {
 }
 
 function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
-  return route(kmsPermitDelivery, (message, call) => {
+  return createRoute(kmsPermitDelivery, (message, call) => {
     const { task, audience, algorithm } = message;
     const reveals = [{ tgt_type: 'task' as const }];
     const request = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: toObjectRef(task) };
-    return guard(request, audited, async () => {
+    return guard(request, runAudited, async () => {
       checkAudience(message, audiences);
       // Report a missing key to the creator now, rather than to the masters later.
       await signing.signer(algorithm ?? 'EdDSA');
@@ -34,9 +39,9 @@ function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
 }
 
 function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): Route {
-  return route(kmsDeliverTask, async (message, call) => {
+  return createRoute(kmsDeliverTask, async (message, call) => {
     const { task, template, audience, algorithm } = message;
-    const begin: BeginAs = (user) =>
+    const begin: BeginAuditSpan = (user) =>
       trail.begin({
         verb: 'renew',
         endpoint: kmsDeliverTask,
@@ -45,8 +50,8 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
         caller: 'pillar-api',
         objectRef: toObjectRef(task),
       });
-    const caller = await auditedVerify(begin, () => tokens.verify(message.token));
-    return audited(begin(userOf(caller)), async () => {
+    const caller = await verifyWithAudit(begin, () => tokens.verify(message.token));
+    return runAudited(begin(toAuditUser(caller)), async () => {
       const { workload, sid, gen } = caller;
       if (workload.kind !== 'master') throw new ColonnadeError('forbidden', 'only masters deliver tokens');
       if (!timingSafeEqual(Buffer.from(message.permit), Buffer.from(computePermit(mac, message)))) {
@@ -66,7 +71,7 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
  * Computes a delivery permit as the MAC of a SHA-512 digest. SHA-256 would let pillar-api forge permits, because it can
  * request the MAC of any SHA-256 digest.
  */
-function computePermit(mac: Mac, request: Ungranted<typeof kmsPermitDelivery.request>): string {
+function computePermit(mac: Mac, request: RequestWithoutGrant<typeof kmsPermitDelivery.request>): string {
   const { task, template, audience, algorithm } = request;
   return mac(hash('sha512', JSON.stringify(['colonnade/delivery/v1', task, template, audience, algorithm])));
 }

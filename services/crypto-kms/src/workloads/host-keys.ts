@@ -1,19 +1,19 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import {
   ColonnadeError,
-  ENROLMENT_TOKEN,
-  HOST_KEY,
-  hostKey,
+  ENROLLMENT_TOKEN_PATTERN,
+  formatHostKey,
+  HOST_KEY_PATTERN,
   type PlatformTrust,
   type Workload,
   zPlatformTrust,
   zWorkload,
 } from '@colonnade/contracts';
 import { createPlatformVerifier } from '@colonnade/identity';
-import type { State } from '@colonnade/keyring';
+import type { KmsState } from '@colonnade/keyring';
 import { z } from 'zod';
 import type { Revocations } from '../spent-tokens.ts';
-import type { Enrolments } from './tokens.ts';
+import type { PendingEnrollments } from './tokens.ts';
 
 const GROUP = 'host-keys';
 const format = 'colonnade-host-key/1';
@@ -46,11 +46,11 @@ export type HostKeys = {
 const getFilePath = (sid: string) => `${GROUP}/${sid}.json`;
 
 /** @throws ColonnadeError `misconfigured` when the state cannot be used */
-export function openHostKeys(state: State, enrollments: Enrolments): HostKeys {
+export function openHostKeys(state: KmsState, enrollments: PendingEnrollments): HostKeys {
   state.open(GROUP);
   const verifyPlatformToken = createPlatformVerifier();
   const verify = async (key: string): Promise<Host> => {
-    const [, sid = '', credential = ''] = HOST_KEY.exec(key) ?? [];
+    const [, sid = '', credential = ''] = HOST_KEY_PATTERN.exec(key) ?? [];
     await state.refresh();
     const entry = await state.read(getFilePath(sid), zHostKey);
     if (entry === undefined) throw unknownKeyError();
@@ -69,7 +69,7 @@ export function openHostKeys(state: State, enrollments: Enrolments): HostKeys {
       return (await state.read(getFilePath(sid), zHostKey)) !== undefined;
     },
     async enrol(token, secret) {
-      const [, sid = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
+      const [, sid = ''] = ENROLLMENT_TOKEN_PATTERN.exec(token) ?? [];
       const proof = { secret_sha256: hash('sha256', secret) };
       // Store the key before using up the token, so that a crash in between doesn't lock the host out.
       const refusal = await enrollments
@@ -78,11 +78,11 @@ export function openHostKeys(state: State, enrollments: Enrolments): HostKeys {
           () => undefined,
           (error: unknown) => error,
         );
-      return await verify(hostKey(sid, secret)).catch((error) => Promise.reject(refusal ?? error));
+      return await verify(formatHostKey(sid, secret)).catch((error) => Promise.reject(refusal ?? error));
     },
     async trust({ workload, sid }, proof) {
       if (await state.create(getFilePath(sid), zHostKey, { format, workload, proof }))
-        return hostKey(sid, '');
+        return formatHostKey(sid, '');
       throw new ColonnadeError('conflict', 'an enrollment with this ID already exists');
     },
   };
@@ -92,7 +92,7 @@ export function openHostKeys(state: State, enrollments: Enrolments): HostKeys {
  * Wraps `revocations` so that revoking an enrolment also deletes its key. Revocations are forgotten after a year, but
  * keys never expire.
  */
-export function deletingHostKeys(state: State, revocations: Revocations): Revocations {
+export function withHostKeyDeletion(state: KmsState, revocations: Revocations): Revocations {
   return {
     ...revocations,
     async revoke(sid, untilS) {

@@ -1,12 +1,12 @@
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type Endpoint,
-  isOwnScope,
-  kmsEnrol,
+  isWorkloadScope,
+  kmsCreateEnrollment,
+  kmsEnroll,
   kmsIssueTask,
-  kmsMakeEnrolment,
   kmsOpenForWorkload,
   kmsRenewWorkload,
   kmsUseHostKey,
@@ -16,27 +16,33 @@ import {
   workloadSubject,
 } from '@colonnade/contracts';
 import type { TaskView, WorkloadIdentity } from '@colonnade/identity';
-import { type Keys, openValue } from '@colonnade/keyring';
+import { type KekProvider, openValue } from '@colonnade/keyring';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { audited, auditedChange, auditedVerify, type BeginAs, type Trail } from '../audit-trail.ts';
-import { answerEach, checkBatchBytes, outcomeAnnotations } from '../batch.ts';
-import { aadOf, checkOpenContext } from '../context.ts';
+import {
+  type AuditTrail,
+  type BeginAuditSpan,
+  runAudited,
+  runAuditedChange,
+  verifyWithAudit,
+} from '../audit-trail.ts';
+import { buildOutcomeAnnotations, checkBatchBytes, processEachItem } from '../batch.ts';
+import { buildAad, checkOpenContext } from '../context.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { HostKeys } from './host-keys.ts';
-import type { Enrolments, IssueOptions, WorkloadTokens } from './tokens.ts';
+import type { IssueOptions, PendingEnrollments, WorkloadTokens } from './tokens.ts';
 
 export type IdentityDeps = {
   tokens: WorkloadTokens;
-  enrolments: Enrolments;
+  enrolments: PendingEnrollments;
   hostKeys: HostKeys;
   revocations: Pick<Revocations, 'isRevoked'>;
   tasks: Pick<TaskView, 'requireLive'>;
   /** The other audiences that tokens may be issued for. */
   audiences: readonly string[];
   guard: GrantGuard;
-  trail: Trail;
+  trail: AuditTrail;
 };
 
 /** The group that audit records and audit policies use for each kind of workload. */
@@ -48,7 +54,7 @@ const GROUP_BY_KIND: Readonly<Record<Workload['kind'], string>> = {
 };
 
 /** Describes a workload as the user in an audit record. */
-export function userOf({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
+export function toAuditUser({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
   return { username: sub, groups: [GROUP_BY_KIND[workload.kind]] };
 }
 
@@ -62,7 +68,7 @@ export function workloadRoutes(deps: IdentityDeps): Route[] {
  * saved.
  */
 function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
-  return route(kmsIssueTask, (message, call) => {
+  return createRoute(kmsIssueTask, (message, call) => {
     const { task, template } = message;
     const request = {
       endpoint: kmsIssueTask,
@@ -72,14 +78,16 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
       reveals: [{ tgt_type: 'task' as const }],
       objectRef: { resource: 'tasks', name: task, subresource: 'token' },
     };
-    return guard(request, audited, ({ sub: owner }) => tokens.issue({ kind: 'task', task, template, owner }));
+    return guard(request, runAudited, ({ sub: owner }) =>
+      tokens.issue({ kind: 'task', task, template, owner }),
+    );
   });
 }
 
 /** A workload needs only its current token to renew it, but a task that has ended can't renew. */
 function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
-  return route(kmsRenewWorkload, async ({ token, minion, ...issueOptions }, call) => {
-    const begin = (user: Parameters<Trail['begin']>[0]['user'], objectRef?: ObjectRef) =>
+  return createRoute(kmsRenewWorkload, async ({ token, minion, ...issueOptions }, call) => {
+    const begin = (user: Parameters<AuditTrail['begin']>[0]['user'], objectRef?: ObjectRef) =>
       trail.begin({
         verb: 'renew',
         endpoint: kmsRenewWorkload,
@@ -88,9 +96,9 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
         caller: 'pillar-api',
         ...(objectRef === undefined ? {} : { objectRef }),
       });
-    const identity = await auditedVerify(begin, () => tokens.verify(token));
+    const identity = await verifyWithAudit(begin, () => tokens.verify(token));
     const { workload, sid, gen } = identity;
-    return audited(begin(userOf(identity), toObjectRef(workload)), async () => {
+    return runAudited(begin(toAuditUser(identity), toObjectRef(workload)), async () => {
       if (workload.kind === 'task') await tasks.requireLive(workload.task);
       checkAudience(issueOptions, audiences);
       return tokens.issue(minion === undefined ? workload : toMinionWorkload(workload, minion), {
@@ -126,17 +134,17 @@ function toMinionWorkload(workload: Workload, minion: string): Workload {
 }
 
 function createEnrollmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Route {
-  return route(kmsMakeEnrolment, (message, call) => {
+  return createRoute(kmsCreateEnrollment, (message, call) => {
     const { workload, sid, lifetime_s, trust } = message;
     if (workload.kind !== 'master' && workload.kind !== 'service')
       throw new ColonnadeError('bad_request', 'only masters and services can enroll', { field: 'workload' });
     const request = {
-      endpoint: kmsMakeEnrolment,
+      endpoint: kmsCreateEnrollment,
       message,
       call,
       objectRef: { ...toObjectRef(workload), subresource: 'enrolments' },
     };
-    return guard(request, auditedChange, async () =>
+    return guard(request, runAuditedChange, async () =>
       trust === undefined
         ? enrolments.make(workload, sid, lifetime_s)
         : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 },
@@ -147,26 +155,26 @@ function createEnrollmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): R
 /** Routes that issue a token to a host in exchange for its one-time token or its long-lived key. */
 function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: IdentityDeps): Route[] {
   const issue = async (
-    request: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: Call },
+    request: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: CallContext },
     identify: () => ReturnType<HostKeys['verify']>,
   ) => {
-    const begin: BeginAs = (user) => trail.begin({ ...request, user, caller: 'pillar-api' });
-    const { workload, sid } = await auditedVerify(begin, async () => {
+    const begin: BeginAuditSpan = (user) => trail.begin({ ...request, user, caller: 'pillar-api' });
+    const { workload, sid } = await verifyWithAudit(begin, async () => {
       const host = await identify();
       if (await revocations.isRevoked(host.sid))
         throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
       return host;
     });
-    const span = begin(userOf({ sub: workloadSubject(workload), workload }));
-    return audited(span, async () => ({ ...(await tokens.issue(workload, { sid })), workload }));
+    const span = begin(toAuditUser({ sub: workloadSubject(workload), workload }));
+    return runAudited(span, async () => ({ ...(await tokens.issue(workload, { sid })), workload }));
   };
   return [
-    route(kmsEnrol, ({ token, secret }, call) =>
-      issue({ verb: 'enrol', endpoint: kmsEnrol, call }, () =>
+    createRoute(kmsEnroll, ({ token, secret }, call) =>
+      issue({ verb: 'enrol', endpoint: kmsEnroll, call }, () =>
         secret === undefined ? enrolments.use(token) : hostKeys.enrol(token, secret),
       ),
     ),
-    route(kmsUseHostKey, ({ key }, call) =>
+    createRoute(kmsUseHostKey, ({ key }, call) =>
       issue({ verb: 'renew', endpoint: kmsUseHostKey, call }, () => hostKeys.verify(key)),
     ),
   ];
@@ -186,11 +194,11 @@ function toObjectRef(workload: Workload): ObjectRef {
 }
 
 type WorkloadOpenDeps = {
-  keys: Keys;
+  keys: KekProvider;
   tokens: Pick<WorkloadTokens, 'verify'>;
   tasks: Pick<TaskView, 'requireLive'>;
   limit: RateLimiter;
-  trail: Trail;
+  trail: AuditTrail;
   telemetry: Telemetry;
 };
 
@@ -206,13 +214,13 @@ export function openForWorkloadRoute({
   trail,
   telemetry,
 }: WorkloadOpenDeps): Route {
-  return route(kmsOpenForWorkload, async ({ token, items }, call) => {
-    const begin: BeginAs = (user) =>
+  return createRoute(kmsOpenForWorkload, async ({ token, items }, call) => {
+    const begin: BeginAuditSpan = (user) =>
       trail.begin({ verb: 'open', endpoint: kmsOpenForWorkload, call, user, caller: 'pillar-api' });
-    const identity = await auditedVerify(begin, () => tokens.verify(token));
+    const identity = await verifyWithAudit(begin, () => tokens.verify(token));
     const { workload, sub } = identity;
-    const results = await audited(
-      begin(userOf(identity)),
+    const results = await runAudited(
+      begin(toAuditUser(identity)),
       async () => {
         if (workload.kind === 'task') await tasks.requireLive(workload.task);
         checkBatchBytes(items);
@@ -221,16 +229,16 @@ export function openForWorkloadRoute({
             'rate_limited',
             'the workload has exceeded its rate limit for items per second',
           );
-        return answerEach(items, call, ({ context, enc }) => {
+        return processEachItem(items, call, ({ context, enc }) => {
           checkOpenContext(context);
-          if (!isOwnScope(workload, context) || context.tgt_id.includes(':'))
+          if (!isWorkloadScope(workload, context) || context.tgt_id.includes(':'))
             throw new ColonnadeError('kms_refused', 'the scope does not belong to this workload', {
               field: 'context',
             });
-          return openValue(keys, aadOf(context), enc);
+          return openValue(keys, buildAad(context), enc);
         });
       },
-      outcomeAnnotations,
+      buildOutcomeAnnotations,
     );
     telemetry.itemsAnswered('open.workload', results);
     return { items: results };

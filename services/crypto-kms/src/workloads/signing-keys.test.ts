@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createSecretKey, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { IDENTITY_KEY, WORKLOAD_LIFETIME_S } from '@colonnade/contracts';
-import { folderState, openKeyring, toRootKey } from '@colonnade/keyring';
+import { createFolderState, openKeyring, toRootKey } from '@colonnade/keyring';
 import { decodeJwt, decodeProtectedHeader, SignJWT } from 'jose';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
@@ -16,7 +16,7 @@ async function prepare() {
   const dir = await tempDir('signing');
   const clock = { ms: 1_800_000_000_000 };
   const options = {
-    state: folderState(dir.path),
+    state: createFolderState(dir.path),
     name: IDENTITY_KEY,
     root,
     prepublishMs: 60_000,

@@ -7,8 +7,8 @@ import {
   type WorkloadAlgorithm,
 } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
-import { shareRun } from '@colonnade/service-kit';
-import { ed25519Key } from '@colonnade/service-kit/ed25519';
+import { coalesceCalls } from '@colonnade/service-kit';
+import { createEd25519Key } from '@colonnade/service-kit/ed25519';
 import { calculateJwkThumbprint } from 'jose';
 
 type VersionKey = SigningKey & { version: number };
@@ -104,7 +104,7 @@ async function deriveVersionKeys(
 /** Returns a function that refreshes the keyring at most once per `everyMs`. Concurrent callers share one refresh. */
 function throttleRefresh(keyring: Keyring, everyMs: number): () => Promise<void> {
   let readAtMs = Number.NEGATIVE_INFINITY;
-  const read = shareRun(async () => {
+  const read = coalesceCalls(async () => {
     const startedMs = performance.now();
     await keyring.refresh();
     readAtMs = startedMs;
@@ -142,7 +142,7 @@ const SALT = 'colonnade/identity/v1';
 export async function deriveEd25519(seed: KeyObject): Promise<SigningKey> {
   const bytes = expand(seed, 'Ed25519', 32);
   try {
-    const privateKey = ed25519Key(bytes);
+    const privateKey = createEd25519Key(bytes);
     const publicKey = createPublicKey(privateKey);
     const { x = '' } = publicKey.export({ format: 'jwk' });
     const kid = await calculateJwkThumbprint({ kty: 'OKP', crv: 'Ed25519', x });

@@ -2,7 +2,7 @@ import { createHash, randomBytes, randomUUID, timingSafeEqual } from 'node:crypt
 import path from 'node:path';
 import {
   ColonnadeError,
-  ENROLMENT_TOKEN,
+  ENROLLMENT_TOKEN_PATTERN,
   int,
   WORKLOAD_AUDIENCE,
   WORKLOAD_LIFETIME_S,
@@ -15,14 +15,14 @@ import {
   zWorkload,
 } from '@colonnade/contracts';
 import { createWorkloadCheck, type WorkloadIdentity } from '@colonnade/identity';
-import { removeExpired, type State } from '@colonnade/keyring';
+import { type KmsState, removeExpiredEntries } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import { SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from '../spent-tokens.ts';
 import type { SigningKeys } from './signing-keys.ts';
 
-export type Issued = { token: string; jti: string; expires_at_ms: number };
+export type IssuedWorkloadToken = { token: string; jti: string; expires_at_ms: number };
 
 export type IssueOptions = {
   /** The id of the enrolment that the token came from. */
@@ -43,7 +43,7 @@ type VerifiedWorkload = WorkloadIdentity & { gen: number };
 
 export type WorkloadTokens = {
   issuer: string;
-  issue(workload: Workload, options?: IssueOptions): Promise<Issued>;
+  issue(workload: Workload, options?: IssueOptions): Promise<IssuedWorkloadToken>;
   /**
    * Checks the signature, claims and revocation status of a token addressed to Colonnade. Use `TaskView` to check that
    * its task is still active. A token is also refused if its chain of renewals began with a key below the minimum
@@ -114,7 +114,7 @@ const zEnrollment = z.strictObject({
  * Pending enrolments, which let a host claim its first identity. Each is stored as `enrolments/<sid>.json` until it is
  * used.
  */
-export type Enrolments = {
+export type PendingEnrollments = {
   /**
    * @returns the one-time token. Only its hash is stored
    * @throws ColonnadeError `conflict` if the sid already exists
@@ -131,17 +131,17 @@ export type Enrolments = {
 };
 
 /** @throws ColonnadeError `misconfigured` if other users can access the folder */
-export async function openEnrolments(
-  state: State,
+export async function openPendingEnrollments(
+  state: KmsState,
   nowMs: () => number,
   dateGuard: DateGuard = { trustedNowMs: nowMs },
-): Promise<Enrolments> {
+): Promise<PendingEnrollments> {
   const dir = 'enrolments';
   state.open(dir);
   const getFilePath = (sid: string) => path.join(dir, `${sid}.json`);
   return {
     async make(workload, sid, lifetimeS) {
-      await removeExpired(
+      await removeExpiredEntries(
         state,
         dir,
         zEnrollment,
@@ -159,7 +159,7 @@ export async function openEnrolments(
       return { token: `cole_${sid}_${secret}`, expires_at_ms };
     },
     async use(token, beforeUse) {
-      const [, sid = '', secret = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
+      const [, sid = '', secret = ''] = ENROLLMENT_TOKEN_PATTERN.exec(token) ?? [];
       await state.refresh();
       const enrollment = sid === '' ? undefined : await state.read(getFilePath(sid), zEnrollment);
       const storedHash = Buffer.from(enrollment?.secret_sha256 ?? '00'.repeat(32), 'hex');

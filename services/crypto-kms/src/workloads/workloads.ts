@@ -1,14 +1,14 @@
 import type { Bus, Route } from '@colonnade/bus';
 import { IDENTITY_KEY, type PublicJwk, TASK_STATES_STREAM } from '@colonnade/contracts';
 import { createTaskView, type TaskView } from '@colonnade/identity';
-import type { Keys, State } from '@colonnade/keyring';
+import type { KekProvider, KmsState } from '@colonnade/keyring';
 import { type Keyring, openKeyring } from '@colonnade/keyring';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
-import type { Trail } from '../audit-trail.ts';
+import type { AuditTrail } from '../audit-trail.ts';
 import type { KmsConfig } from '../config.ts';
 import type { GrantGuard } from '../grants.ts';
-import type { ConfiguredRoots } from '../keyring/configured-keys.ts';
+import type { ConfiguredRootKeys } from '../keyring/configured-keys.ts';
 import type { Mac } from '../mac-key.ts';
 import type { Revocations } from '../spent-tokens.ts';
 import type { Telemetry } from '../telemetry.ts';
@@ -17,11 +17,16 @@ import { type HostKeys, openHostKeys } from './host-keys.ts';
 import { openForWorkloadRoute, workloadRoutes } from './routes.ts';
 import { loadRsaKey } from './rsa-keys.ts';
 import { createSigningKeys, type SigningKey } from './signing-keys.ts';
-import { createWorkloadTokens, type Enrolments, openEnrolments, type WorkloadTokens } from './tokens.ts';
+import {
+  createWorkloadTokens,
+  openPendingEnrollments,
+  type PendingEnrollments,
+  type WorkloadTokens,
+} from './tokens.ts';
 
 type WorkloadState = {
   keyring: Keyring | undefined;
-  enrolments: Enrolments;
+  enrolments: PendingEnrollments;
   hostKeys: HostKeys;
   rsaKeys: readonly SigningKey[];
 };
@@ -33,8 +38,8 @@ type WorkloadState = {
  */
 export async function openWorkloadState(
   config: KmsConfig,
-  { root, oldRoot }: ConfiguredRoots,
-  state: State,
+  { root, oldRoot }: ConfiguredRootKeys,
+  state: KmsState,
   dateGuard: DateGuard,
 ): Promise<WorkloadState> {
   const prepublishMs = config.keyPrepublishS * 1000;
@@ -42,7 +47,7 @@ export async function openWorkloadState(
     root === undefined
       ? undefined
       : await openKeyring({ state, name: IDENTITY_KEY, root, oldRoot, prepublishMs });
-  const enrollments = await openEnrolments(state, Date.now, dateGuard);
+  const enrollments = await openPendingEnrollments(state, Date.now, dateGuard);
   const rsaKeys = await Promise.all((config.identityRsaKeyFiles ?? []).map(loadRsaKey));
   return { keyring, rsaKeys, enrolments: enrollments, hostKeys: openHostKeys(state, enrollments) };
 }
@@ -61,12 +66,12 @@ export function createWorkloads(
   state: WorkloadState,
   deps: {
     bus: Pick<Bus, 'readEntries'>;
-    keys: Keys;
+    keys: KekProvider;
     mac: Mac;
     revocations: Revocations;
     guard: GrantGuard;
     limit: RateLimiter;
-    trail: Trail;
+    trail: AuditTrail;
     telemetry: Telemetry;
     nowS: () => number;
   },

@@ -7,9 +7,9 @@ import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
-import { checkFolders } from './check-folders.ts';
-import { policyFolders, readDigest, swapFolders, writeNext } from './policy-folders.ts';
-import { policyOf } from './policy-text.ts';
+import { checkPolicyFolders } from './check-folders.ts';
+import { getPolicyFolders, readDigest, swapFolders, writeNextPolicy } from './policy-folders.ts';
+import { serializePolicy } from './policy-text.ts';
 
 test('regenerates only the minions whose folder does not match the recorded digest', async () => {
   await using dir = await tempDir('check');
@@ -23,14 +23,14 @@ test('regenerates only the minions whose folder does not match the recorded dige
     agent_type: 'salt',
     roles: [],
   }));
-  const getFolders = (id: string) => policyFolders(dir.path, 'east', id);
+  const getFolders = (id: string) => getPolicyFolders(dir.path, 'east', id);
   const [before, current] = [0, 1].map((version) =>
-    policyOf({ pillar: fromPlain({ v: version }), secrets: [] }),
+    serializePolicy({ pillar: fromPlain({ v: version }), secrets: [] }),
   );
   assert.ok(before !== undefined && current !== undefined);
   for (const id of ids) {
     for (const { text } of [before, current]) {
-      await writeNext(getFolders(id), text);
+      await writeNextPolicy(getFolders(id), text);
       await swapFolders(getFolders(id));
     }
   }
@@ -45,7 +45,7 @@ test('regenerates only the minions whose folder does not match the recorded dige
   await rm(getFolders('back').current, { recursive: true });
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });
   const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
-  await checkFolders({ stateDir: dir.path }, store, telemetry, new AbortController().signal);
+  await checkPolicyFolders({ stateDir: dir.path }, store, telemetry, new AbortController().signal);
   const expected = ['back', 'changed', 'gone'];
   const touched = (store.pending()?.touched ?? []).map((target) =>
     target.kind === 'minion' ? target.id : target.kind,

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ColonnadeError, LIMITS, type TouchedMinion } from '@colonnade/contracts';
+import { type AffectedMinionInfo, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
-import { type Compiled, compileMinions, findTouched } from './compile.ts';
+import { type CompiledMinion, compileMinions, findTouchedMinions } from './compile.ts';
 
 type Bus = Parameters<typeof compileMinions>[0];
 type CompileRequest = { minions: { minion_id: string }[] };
 
-const buildMinions = (count: number): TouchedMinion[] =>
+const buildMinions = (count: number): AffectedMinionInfo[] =>
   Array.from({ length: count }, (_, i) => {
     const id = `web-${i}`;
     return { master: 'east', id, hostname: id, agent_type: 'salt', roles: [] };
@@ -19,10 +19,10 @@ const fakeBus = (respond: (request: CompileRequest) => unknown): Bus => ({
 
 async function compileAll(
   bus: Bus,
-  minions: readonly TouchedMinion[],
+  minions: readonly AffectedMinionInfo[],
   signal = new AbortController().signal,
 ) {
-  const batches: Compiled[][] = [];
+  const batches: CompiledMinion[][] = [];
   await compileMinions(bus, minions, async (batch) => void batches.push([...batch]), signal);
   return batches;
 }
@@ -135,8 +135,8 @@ test('reads touched minions page by page without duplicates, and makes a single 
   });
   const singleMinion = { kind: 'minion', master: 'east', id: 'web-1' } as const;
   const web = { kind: 'collection', id: 'web' } as const;
-  const findIds = async (...touched: Parameters<typeof findTouched>[1]) =>
-    (await findTouched(bus, touched)).map(({ id }) => id);
+  const findIds = async (...touched: Parameters<typeof findTouchedMinions>[1]) =>
+    (await findTouchedMinions(bus, touched)).map(({ id }) => id);
   assert.deepEqual((await findIds(singleMinion, web)).sort(), ['web-0', 'web-1', 'web-2', 'web-3']);
   assert.deepEqual(requests.splice(0).sort(), ['collection ', 'collection n', 'minion ', 'minion n']);
   await findIds(singleMinion, { kind: 'all' }, web);

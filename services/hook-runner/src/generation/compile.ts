@@ -1,23 +1,27 @@
 import type { Bus } from '@colonnade/bus';
 import {
+  type AffectedMinionInfo,
+  type AffectedTarget,
   ColonnadeError,
   type ErrorCode,
-  estateListTouched,
+  estateListAffected,
   estateTotals,
   LIMITS,
   mergerCompile,
   startCall,
-  type Touched,
-  type TouchedMinion,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { forEachAtOnce } from '../for-each.ts';
-import { nameOf } from '../store/touches.ts';
+import { forEachConcurrently } from '../for-each.ts';
+import { formatMinionName } from '../store/touches.ts';
 import type { CompiledPillar } from './policy-text.ts';
 
 type Requester = Pick<Bus, 'request'>;
 /** `clock` is the estate's clock at compile time. It is absent if no merger answered. */
-export type Compiled = { minion: TouchedMinion; result: CompiledPillar | ColonnadeError; clock?: number };
+export type CompiledMinion = {
+  minion: AffectedMinionInfo;
+  result: CompiledPillar | ColonnadeError;
+  clock?: number;
+};
 
 const BUDGET_MS = 10_000;
 /** A long timeout, because no client is waiting for these requests and a merger serves its masters first. */
@@ -27,7 +31,7 @@ const CONCURRENCY = 4;
 const TOTALS_BUDGET_MS = 2000;
 
 /** Returns the size of the estate, or undefined on failure, since only the log needs it. */
-export function findTotals(bus: Requester) {
+export function fetchEstateTotals(bus: Requester) {
   return bus.request(estateTotals, {}, startCall(TOTALS_BUDGET_MS)).catch(() => undefined);
 }
 
@@ -35,17 +39,20 @@ export function findTotals(bus: Requester) {
  * Resolves `touched` to a list of distinct minions.
  * @throws ColonnadeError `unavailable`
  */
-export async function findTouched(bus: Requester, touched: readonly Touched[]): Promise<TouchedMinion[]> {
-  const minionsByName = new Map<string, TouchedMinion>();
+export async function findTouchedMinions(
+  bus: Requester,
+  touched: readonly AffectedTarget[],
+): Promise<AffectedMinionInfo[]> {
+  const minionsByName = new Map<string, AffectedMinionInfo>();
   const targets = touched.some(({ kind }) => kind === 'all') ? [{ kind: 'all' } as const] : touched;
   // An import can touch thousands of minions individually.
-  await forEachAtOnce(targets, CONCURRENCY, async (target) => {
+  await forEachConcurrently(targets, CONCURRENCY, async (target) => {
     let after: string | undefined;
     do {
       const cursor = after === undefined ? {} : { after };
       const request = { touched: target, limit: LIMITS.pageRows, ...cursor };
-      const page = await bus.request(estateListTouched, request, startCall(BUDGET_MS));
-      for (const minion of page.minions) minionsByName.set(nameOf(minion), minion);
+      const page = await bus.request(estateListAffected, request, startCall(BUDGET_MS));
+      for (const minion of page.minions) minionsByName.set(formatMinionName(minion), minion);
       after = page.next;
     } while (after !== undefined);
   });
@@ -59,16 +66,18 @@ export async function findTouched(bus: Requester, touched: readonly Touched[]): 
  */
 export async function compileMinions(
   bus: Requester,
-  minions: readonly TouchedMinion[],
-  onBatch: (compiled: readonly Compiled[]) => Promise<void>,
+  minions: readonly AffectedMinionInfo[],
+  onBatch: (compiled: readonly CompiledMinion[]) => Promise<void>,
   signal: AbortSignal,
   fresh = false,
 ): Promise<void> {
-  const batches: (readonly TouchedMinion[])[] = [];
+  const batches: (readonly AffectedMinionInfo[])[] = [];
   for (let i = 0; i < minions.length; i += LIMITS.compileMinions) {
     batches.push(minions.slice(i, i + LIMITS.compileMinions));
   }
-  await forEachAtOnce(batches, CONCURRENCY, (batch) => compileBatch(bus, batch, onBatch, signal, fresh));
+  await forEachConcurrently(batches, CONCURRENCY, (batch) =>
+    compileBatch(bus, batch, onBatch, signal, fresh),
+  );
 }
 
 /**
@@ -76,8 +85,8 @@ export async function compileMinions(
  */
 async function compileBatch(
   bus: Requester,
-  minions: readonly TouchedMinion[],
-  onBatch: (compiled: readonly Compiled[]) => Promise<void>,
+  minions: readonly AffectedMinionInfo[],
+  onBatch: (compiled: readonly CompiledMinion[]) => Promise<void>,
   signal: AbortSignal,
   fresh: boolean,
 ): Promise<void> {
@@ -91,9 +100,9 @@ async function compileBatch(
 /** @returns results for the first one or more of `minions`. If the request fails, every minion gets the error. */
 async function requestCompile(
   bus: Requester,
-  minions: readonly TouchedMinion[],
+  minions: readonly AffectedMinionInfo[],
   fresh: boolean,
-): Promise<Compiled[]> {
+): Promise<CompiledMinion[]> {
   const minionRefs = minions.map(({ master, id }) => ({ master, minion_id: id }));
   const request = fresh ? { minions: minionRefs, fresh } : { minions: minionRefs };
   try {
@@ -110,7 +119,7 @@ async function requestCompile(
 
 type Item = z.output<typeof mergerCompile.response>['items'][number];
 
-function toCompileResult(item: Item | undefined): Compiled['result'] {
+function toCompileResult(item: Item | undefined): CompiledMinion['result'] {
   if (item?.ok) return item.result;
   const { code = 'internal', message = 'pillar-merger returned no result for this minion' } =
     item?.error ?? {};

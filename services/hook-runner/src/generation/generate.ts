@@ -1,21 +1,26 @@
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, quantity, type TouchedMinion } from '@colonnade/contracts';
+import { type AffectedMinionInfo, ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
-import { isQueued, queueRefresh, refreshFolder } from '../refresh-queue.ts';
+import { getRefreshFolder, isRefreshQueued, queueRefresh } from '../refresh-queue.ts';
 import type { Runner } from '../runner.ts';
-import type { GenerationRecord, GenerationStore, MinionRetry, Refresh } from '../store/generation-store.ts';
-import { type MinionName, nameOf, type Pending } from '../store/touches.ts';
+import type {
+  GenerationRecord,
+  GenerationStore,
+  MinionRetry,
+  RefreshStatus,
+} from '../store/generation-store.ts';
+import { formatMinionName, type MinionName, type PendingChanges } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { compileMinions, findTotals, findTouched } from './compile.ts';
+import { compileMinions, fetchEstateTotals, findTouchedMinions } from './compile.ts';
 import { createGenerationHooks, type GenerationHooks } from './generation-hooks.ts';
-import { infoFiles, nodeIdsText, writeFailure, writeMinions, writeNodeIds } from './info-files.ts';
+import { formatNodeIds, getInfoFiles, writeFailure, writeMinions, writeNodeIds } from './info-files.ts';
 import { createMinionStep } from './minion-step.ts';
-import type { Progress } from './progress.ts';
-import type { Failure } from './put-policies.ts';
-import { removeGone } from './remove-gone.ts';
+import type { RunningGeneration } from './progress.ts';
+import type { MinionFailure } from './put-policies.ts';
+import { removeDeletedMinionPolicies } from './remove-gone.ts';
 import { type MinionReport, reportMinions } from './report-minions.ts';
-import { retryInMs } from './retry-delays.ts';
-import { createStopwatch, STEPS, type Stopwatch } from './step-times.ts';
+import { computeRetryDelayMs } from './retry-delays.ts';
+import { createStopwatch, GENERATION_STEPS, type Stopwatch } from './step-times.ts';
 
 export type GenerationDeps = {
   bus: Pick<Bus, 'request'>;
@@ -23,7 +28,7 @@ export type GenerationDeps = {
   runner: Pick<Runner, 'run' | 'hasHooks'>;
   telemetry: Telemetry;
   /** Holds the running generation, so that its progress can be queried. */
-  running?: Set<Progress>;
+  running?: Set<RunningGeneration>;
   /** Aborting `taking` prevents more minions from starting. Aborting `hooks` stops the running hooks. */
   stop: { taking: AbortSignal; hooks: AbortSignal };
 };
@@ -36,12 +41,12 @@ export type GenerationDeps = {
  * @throws ColonnadeError `conflict` (another runner is the leader), `unavailable` (the runner is stopping, or a service
  * is down). The changes then stay pending, and any policies already activated are complete.
  */
-export async function generate(
-  pending: Pending,
+export async function runGeneration(
+  pending: PendingChanges,
   id: string,
   config: HookRunnerConfig,
   deps: GenerationDeps,
-  totalsPromise = findTotals(deps.bus),
+  totalsPromise = fetchEstateTotals(deps.bus),
 ): Promise<GenerationRecord> {
   const { store, telemetry } = deps;
   const watch = createStopwatch();
@@ -59,13 +64,17 @@ export async function generate(
     telemetry,
     signal: deps.stop.taking,
   });
-  const begin = async (): Promise<{ minions: TouchedMinion[] } | { reason: string }> => {
+  const begin = async (): Promise<{ minions: AffectedMinionInfo[] } | { reason: string }> => {
     await step.runOwed();
     for (const event of ['policy-generation-pre-start', 'policy-generation-started'] as const) {
-      const reason = await watch.time(STEPS.startHooks, () => hooks.run(event, id));
+      const reason = await watch.time(GENERATION_STEPS.startHooks, () => hooks.run(event, id));
       if (reason !== undefined) return { reason };
     }
-    return { minions: await watch.time(STEPS.findTouched, () => findTouched(deps.bus, pending.touched)) };
+    return {
+      minions: await watch.time(GENERATION_STEPS.findTouched, () =>
+        findTouchedMinions(deps.bus, pending.touched),
+      ),
+    };
   };
   const logged = totalsPromise.then((totals) =>
     telemetry.generationBegan(id, pending.touched.length, causes, totals),
@@ -97,21 +106,21 @@ export async function generate(
     deps.stop.taking,
     pending.rewrite,
   );
-  const removeDeleted = () => removeGone(pending, minions, config, store);
-  step.failed.push(...(await watch.time(STEPS.remove, removeDeleted)));
+  const removeDeleted = () => removeDeletedMinionPolicies(pending, minions, config, store);
+  step.failed.push(...(await watch.time(GENERATION_STEPS.remove, removeDeleted)));
   if (deps.stop.taking.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
   const coversAllMinions = pending.touched.some(({ kind }) => kind === 'all');
   await report(
     { compiled: step.digested, failed: step.failed.map(({ minion }) => minion) },
     coversAllMinions,
   );
-  const failed = step.failed.map(({ minion, reason }) => ({ minion: nameOf(minion), reason }));
+  const failed = step.failed.map(({ minion, reason }) => ({ minion: formatMinionName(minion), reason }));
   const retries = planRetries(step.failed, pending.tries);
   if (retries.length > 0) telemetry.minionsWait(id, retries);
   const reason =
     failed.length === 0
       ? undefined
-      : `${quantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
+      : `${formatQuantity(failed.length, 'minion keeps its', 'minions keep their')} old policies`;
   const work = { pending, lookedAt: [...minions, ...pending.gone], again: retries };
   return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
@@ -121,32 +130,39 @@ export async function generate(
  * hooks may have changed the contents.
  */
 function rewriteRecreatedMinions(
-  { gone }: Pending,
+  { gone }: PendingChanges,
   minions: readonly MinionName[],
   store: Pick<GenerationStore, 'beginSwap'>,
 ): void {
-  const existingNames = new Set(minions.map(nameOf));
-  const recreated = gone.filter((minion) => existingNames.has(nameOf(minion)));
+  const existingNames = new Set(minions.map(formatMinionName));
+  const recreated = gone.filter((minion) => existingNames.has(formatMinionName(minion)));
   if (recreated.length > 0) store.beginSwap(recreated);
 }
 
 /** Each failed minion has its own retry delay, so that it does not hold up changes to other minions. */
-function planRetries(failed: readonly Failure[], triesByMinion: Pending['tries']): MinionRetry[] {
+function planRetries(
+  failed: readonly MinionFailure[],
+  triesByMinion: PendingChanges['tries'],
+): MinionRetry[] {
   const jitter = Math.random();
   return failed
     .filter(({ retryable }) => retryable)
     .map(({ minion, gone = false }) => {
-      const tries = (triesByMinion.get(nameOf(minion)) ?? 0) + 1;
-      return { minion, inMs: retryInMs(tries, jitter), tries, gone };
+      const tries = (triesByMinion.get(formatMinionName(minion)) ?? 0) + 1;
+      return { minion, inMs: computeRetryDelayMs(tries, jitter), tries, gone };
     });
 }
 
 /** The changes that a generation handled, and the minions that it must retry. */
-type CompletedWork = { pending: Pending; lookedAt: readonly MinionName[]; again: readonly MinionRetry[] };
+type CompletedWork = {
+  pending: PendingChanges;
+  lookedAt: readonly MinionName[];
+  again: readonly MinionRetry[];
+};
 
 /** Wraps the bus so that time spent on merger requests counts toward the compile step. */
 function withCompileTiming(bus: GenerationDeps['bus'], watch: Stopwatch): GenerationDeps['bus'] {
-  return { request: (...args) => watch.time(STEPS.compile, () => bus.request(...args)) };
+  return { request: (...args) => watch.time(GENERATION_STEPS.compile, () => bus.request(...args)) };
 }
 
 type FinishContext = {
@@ -171,11 +187,11 @@ async function finish(
     id,
     endedAt: new Date().toISOString(),
     status: outcome.reason === undefined ? 'finished' : 'failed',
-    updated: updated.map(nameOf),
+    updated: updated.map(formatMinionName),
     ...outcome,
   };
-  await watch.time(STEPS.tell, () => writeUpdated(record, updated, config.stateDir));
-  const refresh = await watch.time(STEPS.endHooks, () =>
+  await watch.time(GENERATION_STEPS.tell, () => writeUpdated(record, updated, config.stateDir));
+  const refresh = await watch.time(GENERATION_STEPS.endHooks, () =>
     runEndHooks(record, updated, config.stateDir, hooks),
   );
   if (refresh !== undefined) record.refresh = refresh;
@@ -187,13 +203,13 @@ async function finish(
 
 async function writeUpdated(
   record: GenerationRecord,
-  updated: readonly TouchedMinion[],
+  updated: readonly AffectedMinionInfo[],
   stateDir: string,
 ): Promise<void> {
-  const files = infoFiles(stateDir);
+  const files = getInfoFiles(stateDir);
   const servers = updated.filter(isPolicyServer).map(({ id }) => id);
   const nodes = updated.filter((minion) => !isPolicyServer(minion)).map(({ id }) => id);
-  await writeNodeIds(files, nodeIdsText(record.id, servers, nodes));
+  await writeNodeIds(files, formatNodeIds(record.id, servers, nodes));
   await writeMinions(files, record.id, record.updated);
   if (record.status === 'failed') await writeFailure(files, record.id, formatFailureMessage(record));
 }
@@ -204,15 +220,15 @@ async function writeUpdated(
  */
 async function runEndHooks(
   { id, endedAt, status, updated: names }: GenerationRecord,
-  updated: readonly TouchedMinion[],
+  updated: readonly AffectedMinionInfo[],
   stateDir: string,
   hooks: GenerationHooks,
-): Promise<Refresh | undefined> {
-  const files = infoFiles(stateDir);
+): Promise<RefreshStatus | undefined> {
+  const files = getInfoFiles(stateDir);
   const common = {
     RUDDER_END_GENERATION_DATETIME: endedAt,
     COLONNADE_NODES_PATH: files.minions,
-    COLONNADE_REFRESH_DIR: refreshFolder(stateDir),
+    COLONNADE_REFRESH_DIR: getRefreshFolder(stateDir),
     RUDDER_NODE_IDS_PATH: files.nodeIds,
   };
   const refreshHook =
@@ -229,11 +245,11 @@ async function runEndHooks(
   if (names.length === 0) return undefined;
   if (refreshHook === 'off') return 'off';
   if (refreshHook === 'failed') await queueRefresh(stateDir, id, names);
-  return (await isQueued(stateDir, id)) ? 'waiting' : undefined;
+  return (await isRefreshQueued(stateDir, id)) ? 'waiting' : undefined;
 }
 
 /** A minion that runs on a master reports one of these roles in its inventory. */
-function isPolicyServer({ roles }: TouchedMinion): boolean {
+function isPolicyServer({ roles }: AffectedMinionInfo): boolean {
   return roles.includes('root') || roles.includes('policy-server');
 }
 

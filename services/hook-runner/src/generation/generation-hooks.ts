@@ -1,9 +1,9 @@
-import type { TouchedMinion } from '@colonnade/contracts';
+import type { AffectedMinionInfo } from '@colonnade/contracts';
 import type { HookEventName } from '../run/hook-events.ts';
 import { isRefreshHook } from '../run/list-hooks.ts';
-import { explainFailure, type RunResult } from '../run/run-hooks.ts';
+import { describeRunFailure, type RunResult } from '../run/run-hooks.ts';
 import type { Runner } from '../runner.ts';
-import { nameOf } from '../store/touches.ts';
+import { formatMinionName } from '../store/touches.ts';
 
 /** The reason that hooks vetoed the action, or undefined if they did not. */
 type VetoReason = string | undefined;
@@ -24,14 +24,14 @@ export type GenerationHooks = {
     parameters: Readonly<Record<string, string>>,
   ): Promise<RefreshHookOutcome>;
   /** @param folder the minion's new policies for `ready`, or its active policies for `finished` */
-  ready(generation: string, minion: TouchedMinion, folder: string): Promise<VetoReason>;
-  finished(generation: string, minion: TouchedMinion, folder: string): Promise<VetoReason>;
+  ready(generation: string, minion: AffectedMinionInfo, folder: string): Promise<VetoReason>;
+  finished(generation: string, minion: AffectedMinionInfo, folder: string): Promise<VetoReason>;
   /** Whether the event currently has any hooks. */
   any(event: HookEventName): Promise<boolean>;
 };
 
 /** The history ID of a generation's hook run for this event. */
-export function runIdOf(generation: string, event: HookEventName): string {
+export function buildGenerationRunId(generation: string, event: HookEventName): string {
   return `generation:${generation}:${event}`;
 }
 
@@ -44,21 +44,26 @@ export function createGenerationHooks(
     event: HookEventName,
     generation: string,
     extraParameters: Readonly<Record<string, string>>,
-    minion?: TouchedMinion,
+    minion?: AffectedMinionInfo,
   ): Promise<RunResult> => {
-    const idSuffix = minion === undefined ? '' : `:${nameOf(minion)}`;
+    const idSuffix = minion === undefined ? '' : `:${formatMinionName(minion)}`;
     const subject = minion === undefined ? '/generations' : `/masters/${minion.master}/minions/${minion.id}`;
     const parameters = {
       RUDDER_GENERATION_DATETIME: generation,
       ...buildNodeParameters(minion),
       ...extraParameters,
     };
-    const planned = { id: `${runIdOf(generation, event)}${idSuffix}`, event, subject, parameters };
+    const planned = {
+      id: `${buildGenerationRunId(generation, event)}${idSuffix}`,
+      event,
+      subject,
+      parameters,
+    };
     return runner.run(planned, true, signal);
   };
   const run = async (...args: Parameters<typeof runAll>): Promise<VetoReason> => {
     const result = await runAll(...args);
-    return result.status === 'error' ? explainFailure(result) : undefined;
+    return result.status === 'error' ? describeRunFailure(result) : undefined;
   };
   return {
     run: (event, generation, parameters = {}) => run(event, generation, parameters),
@@ -83,7 +88,7 @@ function getRefreshHookOutcome({ results }: RunResult): RefreshHookOutcome {
   return refreshResults.every(({ status }) => status === 'ok' || status === 'warning') ? 'ran' : 'failed';
 }
 
-function buildNodeParameters(minion: TouchedMinion | undefined): Record<string, string> {
+function buildNodeParameters(minion: AffectedMinionInfo | undefined): Record<string, string> {
   if (minion === undefined) return {};
   const { master, id, hostname, agent_type } = minion;
   return {

@@ -8,7 +8,7 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
  */
 export type InfoFiles = { nodeIds: string; minions: string; failure: string };
 
-export function infoFiles(stateDir: string): InfoFiles {
+export function getInfoFiles(stateDir: string): InfoFiles {
   const folder = path.join(stateDir, 'policy-generation-info');
   return {
     nodeIds: path.join(folder, 'last-updated-nodeids'),
@@ -32,7 +32,7 @@ function quoteForBash(text: string): string {
 }
 
 /** Returns a script that defines three bash arrays when sourced. Policy servers come first. */
-export function nodeIdsText(
+export function formatNodeIds(
   generation: string,
   servers: readonly string[],
   nodes: readonly string[],

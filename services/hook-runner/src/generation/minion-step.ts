@@ -1,21 +1,21 @@
 import { ColonnadeError, LIMITS, POLICIES_KEY } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
-import { createForEach } from '../for-each.ts';
-import { nameOf } from '../store/touches.ts';
+import { createLimitedForEach } from '../for-each.ts';
+import { formatMinionName } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Compiled } from './compile.ts';
+import type { CompiledMinion } from './compile.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
-import { policyOf } from './policy-text.ts';
+import { serializePolicy } from './policy-text.ts';
 import {
   type ActivationContext,
-  type Failure,
+  activatePolicies,
+  type MinionFailure,
   type NewPolicy,
   type NodeHooks,
-  putPolicies,
-  runFinished,
+  runFinishedHooks,
 } from './put-policies.ts';
-import type { Digested } from './report-minions.ts';
-import { STEPS } from './step-times.ts';
+import type { MinionDigest } from './report-minions.ts';
+import { GENERATION_STEPS } from './step-times.ts';
 
 /**
  * Changed policies are buffered until all minions have been compared, or until the buffer holds this many characters.
@@ -37,11 +37,11 @@ type StepDeps = Omit<ActivationContext, 'stateDir' | 'compatibility' | 'hooksTim
  */
 export function createMinionStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
   const { store, watch, progress } = deps;
-  const failed: Failure[] = [];
+  const failed: MinionFailure[] = [];
   const { stateDir, compatibility } = config;
   const context = { ...deps, stateDir, compatibility, hooksTime: { leftMs: config.generationHooksMs } };
   const write = createWriter(config.concurrency, context, failed);
-  const digested: Digested[] = [];
+  const digested: MinionDigest[] = [];
   const buffered: NewPolicy[] = [];
   const counts = { compared: 0, changed: 0, waitingChars: 0 };
   return {
@@ -49,11 +49,13 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
     digested,
     /** Runs the hooks that an interrupted generation did not get to. */
     async runOwed(): Promise<void> {
-      for (const { minion, generation } of store.owed()) await runFinished(generation, minion, context);
+      for (const { minion, generation } of store.owed()) await runFinishedHooks(generation, minion, context);
     },
-    async take(compiled: readonly Compiled[]): Promise<void> {
+    async take(compiled: readonly CompiledMinion[]): Promise<void> {
       failed.push(...compiled.flatMap(toFailures));
-      const changed = watch.timeSync(STEPS.compare, () => findChanged(compiled, rewrite, store, digested));
+      const changed = watch.timeSync(GENERATION_STEPS.compare, () =>
+        findChanged(compiled, rewrite, store, digested),
+      );
       progress.done += compiled.length - changed.length;
       buffered.push(...changed);
       counts.compared += compiled.length;
@@ -72,8 +74,11 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
  * If there are per-minion hooks, minions are activated individually, at most `concurrency` at a time across the
  * generation. Otherwise they are activated in batches.
  */
-function createWriter(concurrency: number, context: ActivationContext & StepDeps, failed: Failure[]) {
-  const [forEachMinion, forEachBatch] = [createForEach(concurrency), createForEach(BATCH_CONCURRENCY)];
+function createWriter(concurrency: number, context: ActivationContext & StepDeps, failed: MinionFailure[]) {
+  const [forEachMinion, forEachBatch] = [
+    createLimitedForEach(concurrency),
+    createLimitedForEach(BATCH_CONCURRENCY),
+  ];
   return async (changed: NewPolicy[]): Promise<void> => {
     const nodeHooks = await findNodeHooks(context.hooks);
     const [forEach, size] =
@@ -81,13 +86,13 @@ function createWriter(concurrency: number, context: ActivationContext & StepDeps
     const groups = Array.from({ length: Math.ceil(changed.length / size) }, () => changed.splice(0, size));
     await forEach(groups, async (group) => {
       if (context.signal.aborted) return;
-      failed.push(...(await putPolicies(group, nodeHooks, context)));
+      failed.push(...(await activatePolicies(group, nodeHooks, context)));
       context.progress.done += group.length;
     });
   };
 }
 
-function toFailures({ minion, result }: Compiled): Failure[] {
+function toFailures({ minion, result }: CompiledMinion): MinionFailure[] {
   // If the minion was deleted in the meantime, its deletion event handles it.
   if (!(result instanceof ColonnadeError) || isGone(result)) return [];
   // An internal error is the merger's problem rather than the minion's, so another merger may succeed.
@@ -100,17 +105,17 @@ function toFailures({ minion, result }: Compiled): Failure[] {
  * @param digested receives every minion that compiled
  */
 function findChanged(
-  compiled: readonly Compiled[],
+  compiled: readonly CompiledMinion[],
   rewrite: boolean,
   store: Pick<ActivationContext['store'], 'digestsOf'>,
-  digested: Digested[],
+  digested: MinionDigest[],
 ): readonly NewPolicy[] {
   const storedDigests = store.digestsOf(compiled.map(({ minion }) => minion));
   return compiled.flatMap(({ minion, result, clock = 0 }): NewPolicy[] => {
     if (result instanceof ColonnadeError) return [];
-    const { text, digest } = policyOf(result);
+    const { text, digest } = serializePolicy(result);
     digested.push({ minion, digest, clock, isServed: result.sources !== undefined });
-    const before = storedDigests.get(nameOf(minion));
+    const before = storedDigests.get(formatMinionName(minion));
     if (!rewrite && before === digest) return [];
     const unknown = !rewrite && before === undefined;
     const { pillar, sources } = result;

@@ -3,18 +3,18 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { type Compatibility, decode, encodeOrdered } from '@colonnade/contracts';
 import {
   COLLECTIONS_FILE,
-  dropUnsealed,
   ORIGIN_FILE,
   POLICY_FILE,
   type PolicyFolders,
   parseOrigin,
   parsePolicy,
-  readIfThere,
+  purgePlaintextArchive,
+  readIfExists,
   swapFolders,
-  writeNext,
-  zOrigin,
+  writeNextPolicy,
+  zPolicyOrigin,
 } from './policy-folders.ts';
-import { policyText } from './policy-text.ts';
+import { formatPolicy } from './policy-text.ts';
 
 /**
  * Packs a policy folder for the stream that standbys read. The result is deflated, with `generation.json` on the first
@@ -23,13 +23,13 @@ import { policyText } from './policy-text.ts';
  * @throws Error if a file exists but cannot be read
  */
 export async function packPolicy(folder: string): Promise<Uint8Array | undefined> {
-  const origin = parseOrigin(await readIfThere(path.join(folder, ORIGIN_FILE)));
+  const origin = parseOrigin(await readIfExists(path.join(folder, ORIGIN_FILE)));
   if (origin.sources === undefined) return undefined;
-  const pillar = await readIfThere(path.join(folder, POLICY_FILE));
+  const pillar = await readIfExists(path.join(folder, POLICY_FILE));
   if (pillar === undefined) return undefined;
-  const collections = await readIfThere(path.join(folder, COLLECTIONS_FILE));
-  const text = collections === undefined ? pillar : policyText(parsePolicy(pillar, collections));
-  return deflateRawSync(`${encodeOrdered(zOrigin, origin)}\n${text}`);
+  const collections = await readIfExists(path.join(folder, COLLECTIONS_FILE));
+  const text = collections === undefined ? pillar : formatPolicy(parsePolicy(pillar, collections));
+  return deflateRawSync(`${encodeOrdered(zPolicyOrigin, origin)}\n${text}`);
 }
 
 /** Unpacks policies and activates them. */
@@ -41,7 +41,7 @@ export async function unpackPolicy(
   const content = inflateRawSync(packed).toString();
   const end = content.indexOf('\n');
   const text = content.slice(end + 1);
-  await writeNext(folders, text, decode(zOrigin, content.slice(0, end)), compatibility);
+  await writeNextPolicy(folders, text, decode(zPolicyOrigin, content.slice(0, end)), compatibility);
   await swapFolders(folders);
-  await dropUnsealed(folders, text);
+  await purgePlaintextArchive(folders, text);
 }

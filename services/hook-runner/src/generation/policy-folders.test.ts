@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import { folderFaultOf } from './policy-folders.ts';
+import { catchFolderProblem } from './policy-folders.ts';
 
 test('returns errors that affect one folder, and throws disk-wide errors and non-file errors', async () => {
-  const captureFailure = (error: Error) => folderFaultOf(() => Promise.reject(error));
+  const captureFailure = (error: Error) => catchFolderProblem(() => Promise.reject(error));
   const fileSystemError = (code: string) => Object.assign(new Error('no'), { code, syscall: 'open' });
   assert.equal(await captureFailure(fileSystemError('ENOTDIR')), 'its folder cannot be used: ENOTDIR');
-  assert.equal(await folderFaultOf(async () => {}), undefined);
+  assert.equal(await catchFolderProblem(async () => {}), undefined);
   await assert.rejects(captureFailure(fileSystemError('ENOSPC')), { code: 'ENOSPC' });
   await assert.rejects(captureFailure(new ColonnadeError('conflict', 'another leads')), { code: 'conflict' });
 });

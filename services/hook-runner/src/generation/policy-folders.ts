@@ -1,15 +1,22 @@
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import {
-  type Accepted,
+  type AcceptedPillar,
   COLLECTIONS_KEY,
   type Compatibility,
   decode,
   encodeOrdered,
   hooksAccepted,
 } from '@colonnade/contracts';
-import { entriesOf, objectOf, orderedText, parseValue, type Value, type ValueObject } from '@colonnade/value';
-import { policyOf, policyText, sealedNames, wasSealed } from './policy-text.ts';
+import {
+  orderedEntries,
+  parseValue,
+  stringifyOrdered,
+  toOrderedObject,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import { formatPolicy, isNewlySealed, listSealedNames, serializePolicy } from './policy-text.ts';
 
 /** A minion's policy folders: the active policies, the new ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
@@ -18,7 +25,7 @@ export type PolicyFolders = { current: string; next: string; archive: string };
  * Follows Rudder's layout under `share`, but adds a level for the master, since two masters can have minions with the
  * same name. Neither ID can contain a slash or be `..`.
  */
-export function policyFolders(stateDir: string, master: string, minion: string): PolicyFolders {
+export function getPolicyFolders(stateDir: string, master: string, minion: string): PolicyFolders {
   const base = path.join(stateDir, 'share', master, minion);
   return {
     current: path.join(base, 'rules'),
@@ -39,69 +46,69 @@ export async function readPolicy(folder: string): Promise<{ readonly [name: stri
   const text = await readFile(path.join(folder, POLICY_FILE)).catch(() => undefined);
   if (text === undefined) return undefined;
   // Without its list, a generation would be served with memberships that no hook has accepted.
-  return await readIfThere(path.join(folder, COLLECTIONS_FILE)).then(
+  return await readIfExists(path.join(folder, COLLECTIONS_FILE)).then(
     (collections) => parsePolicy(text, collections),
     () => undefined,
   );
 }
 
-export function readIfThere(file: string): Promise<Buffer | undefined> {
-  return readFile(file).catch(unlessMissing);
+export function readIfExists(file: string): Promise<Buffer | undefined> {
+  return readFile(file).catch(rethrowUnlessMissing);
 }
 
 /** Rethrows an error unless it says that the file does not exist. */
-export function unlessMissing(error: NodeJS.ErrnoException): undefined {
+export function rethrowUnlessMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT' && error.code !== 'ENOTDIR') throw error;
 }
 
 export function parsePolicy(text: Uint8Array, collections: Uint8Array | undefined): ValueObject {
   const pillar = parseValue(text) as ValueObject;
   if (collections === undefined) return pillar;
-  return objectOf([...entriesOf(pillar), [COLLECTIONS_KEY, parseValue(collections)]]);
+  return toOrderedObject([...orderedEntries(pillar), [COLLECTIONS_KEY, parseValue(collections)]]);
 }
 
 function buildPolicyFiles(text: string, compatibility: Compatibility): Record<string, string> {
   if (compatibility !== '0.4') return { [POLICY_FILE]: text };
   const { [COLLECTIONS_KEY]: collections, ...pillar } = parseValue(text) as ValueObject;
   if (collections === undefined) return { [POLICY_FILE]: text };
-  return { [POLICY_FILE]: policyText(pillar), [COLLECTIONS_FILE]: `${orderedText(collections)}\n` };
+  return { [POLICY_FILE]: formatPolicy(pillar), [COLLECTIONS_FILE]: `${stringifyOrdered(collections)}\n` };
 }
 
 /** Stored next to the pillar if the minion has rules or its master serves generations. */
 export const ORIGIN_FILE = 'generation.json';
-export const zOrigin = hooksAccepted.response.omit({ pillar: true });
-export type Origin = Omit<Accepted, 'pillar'>;
+export const zPolicyOrigin = hooksAccepted.response.omit({ pillar: true });
+export type PolicyOrigin = Omit<AcceptedPillar, 'pillar'>;
 
 /**
  * Returns the generation that wrote a policy folder and the sources of its secrets, or an empty object if they are not
  * recorded.
  */
-export async function readOrigin(folder: string): Promise<Origin> {
+export async function readOrigin(folder: string): Promise<PolicyOrigin> {
   return parseOrigin(await readFile(path.join(folder, ORIGIN_FILE)).catch(() => undefined));
 }
 
 /** Returns an empty object if the file is missing or damaged. */
-export function parseOrigin(text: Uint8Array | undefined): Origin {
+export function parseOrigin(text: Uint8Array | undefined): PolicyOrigin {
   try {
-    return text === undefined ? {} : decode(zOrigin, text);
+    return text === undefined ? {} : decode(zPolicyOrigin, text);
   } catch {
     return {};
   }
 }
 
-/** Returns the `policyOf` digest of the policies in a folder, or undefined if they are missing or unreadable. */
+/** Returns the `serializePolicy` digest of the policies in a folder, or undefined if they are missing or unreadable. */
 export async function readDigest(folder: string): Promise<string | undefined> {
   const pillar = await readPolicy(folder).catch(() => undefined);
   if (pillar === undefined) return undefined;
   const { sources } = await readOrigin(folder);
-  return policyOf({ pillar, secrets: sealedNames(pillar), sources }).digest;
+  return serializePolicy({ pillar, secrets: listSealedNames(pillar), sources }).digest;
 }
 
 /** Writes a minion's new policies next to the active ones, replacing anything left by an interrupted generation. */
-export async function writeNext(
+export async function writeNextPolicy(
   { next }: PolicyFolders,
   text: string,
-  origin?: Origin,
+  origin?: PolicyOrigin,
   compatibility?: Compatibility,
 ): Promise<void> {
   // The usual case: the folder is missing, and its parent exists.
@@ -117,7 +124,7 @@ export async function writeNext(
   for (const [name, content] of Object.entries(buildPolicyFiles(text, compatibility)))
     await writeFile(path.join(next, name), content, options);
   if (origin !== undefined)
-    await writeFile(path.join(next, ORIGIN_FILE), encodeOrdered(zOrigin, origin), options);
+    await writeFile(path.join(next, ORIGIN_FILE), encodeOrdered(zPolicyOrigin, origin), options);
 }
 
 /**
@@ -154,12 +161,12 @@ async function removePolicies(folder: string): Promise<void> {
  * purge its earlier values.
  * @param text the active pillar
  */
-export async function dropUnsealed({ archive }: PolicyFolders, text: string): Promise<void> {
+export async function purgePlaintextArchive({ archive }: PolicyFolders, text: string): Promise<void> {
   if (!text.includes('"$enc":')) return;
   const before = await readPolicy(archive).catch(() => undefined);
   if (before === undefined) return;
   const currentEntries = Object.entries(parseValue(text) as ValueObject);
-  if (currentEntries.some(([name, value]) => wasSealed(before[name], value)))
+  if (currentEntries.some(([name, value]) => isNewlySealed(before[name], value)))
     await rm(archive, { recursive: true, force: true });
 }
 
@@ -172,7 +179,7 @@ export async function repairFolders({ current, next, archive }: PolicyFolders): 
   if (hasNext) await rm(next, { recursive: true, force: true });
 }
 
-export async function listFolders(stateDir: string): Promise<{ master: string; id: string }[]> {
+export async function listMinionFolders(stateDir: string): Promise<{ master: string; id: string }[]> {
   const share = path.join(stateDir, 'share');
   const minions: { master: string; id: string }[] = [];
   for (const master of await readdir(share).catch(() => [])) {
@@ -208,7 +215,7 @@ const DISK_WIDE_ERRORS: ReadonlySet<string> = new Set([
  * @returns the problem if it affects only these folders, such as a file in their place or missing permissions
  * @throws any other error from `work`
  */
-export async function folderFaultOf(work: () => Promise<unknown>): Promise<string | undefined> {
+export async function catchFolderProblem(work: () => Promise<unknown>): Promise<string | undefined> {
   try {
     await work();
     return undefined;

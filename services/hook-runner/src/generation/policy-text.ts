@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { SecretSources } from '@colonnade/contracts';
-import { canonicalMembers, canonicalText, orderedText, type Value } from '@colonnade/value';
+import { listCanonicalMembers, stringifyCanonical, stringifyOrdered, type Value } from '@colonnade/value';
 
 export type CompiledPillar = {
   pillar: Value;
@@ -10,36 +10,39 @@ export type CompiledPillar = {
 type Pillar = { readonly [name: string]: Value };
 
 /**
- * Returns the text of a minion's policy file, and a digest of its `contentOf` for comparing policies. Each value is
+ * Returns the text of a minion's policy file, and a digest of its `toComparableContent` for comparing policies. Each value is
  * serialized only once.
  */
-export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: string; digest: string } {
+export function serializePolicy({ pillar, secrets, sources }: CompiledPillar): {
+  text: string;
+  digest: string;
+} {
   const sealed = new Set(secrets);
   let text = '';
   let content = '';
-  for (const member of canonicalMembers(pillar as Pillar)) {
+  for (const member of listCanonicalMembers(pillar as Pillar)) {
     const { name } = member;
     const isSecret = sealed.has(name);
-    const key = `${text === '' ? '' : ','}${canonicalText(name)}:`;
+    const key = `${text === '' ? '' : ','}${stringifyCanonical(name)}:`;
     const comparableText = isSecret
-      ? canonicalText(extractCiphertext((pillar as Pillar)[name] as Value))
+      ? stringifyCanonical(extractCiphertext((pillar as Pillar)[name] as Value))
       : member.text;
     text += key + member.text;
     content += `${key}[${isSecret},${comparableText}]`;
   }
-  if (sources !== undefined) content += canonicalText(sources);
+  if (sources !== undefined) content += stringifyCanonical(sources);
   return { text: `{${text}}\n`, digest: hash('sha256', `{${content}}`) };
 }
 
-export function policyText(pillar: Pillar): string {
-  return policyOf({ pillar, secrets: [] }).text;
+export function formatPolicy(pillar: Pillar): string {
+  return serializePolicy({ pillar, secrets: [] }).text;
 }
 
 /**
  * Returns the names and values to compare, with each secret reduced to its ciphertext. The key ID, wrapped key and
  * nonces are left out because key rotation changes them without changing the secret.
  */
-export function contentOf(pillar: Pillar, secrets: readonly string[] = sealedNames(pillar)) {
+export function toComparableContent(pillar: Pillar, secrets: readonly string[] = listSealedNames(pillar)) {
   const sealed = new Set(secrets);
   const content: { [name: string]: Value } = Object.create(null);
   for (const [name, value] of Object.entries(pillar)) {
@@ -49,14 +52,14 @@ export function contentOf(pillar: Pillar, secrets: readonly string[] = sealedNam
 }
 
 /** Finds the secrets in a pillar that was read from a file. Only a secret can be an object with a `$enc` key. */
-export function sealedNames(pillar: Pillar): string[] {
+export function listSealedNames(pillar: Pillar): string[] {
   return Object.keys(pillar).filter((name) => isSealed(pillar[name]));
 }
 
 /**
  * Whether `previous` may contain plaintext that is encrypted in `current`. A field may have been moved as well as encrypted.
  */
-export function wasSealed(previous: Value | undefined, current: Value): boolean {
+export function isNewlySealed(previous: Value | undefined, current: Value): boolean {
   if (previous === undefined || isSealed(previous)) return false;
   return countSealed(current) > countSealed(previous) || sealsPlaintext(previous, current);
 }
@@ -82,7 +85,7 @@ function isSealed(value: Value | undefined): boolean {
 function extractCiphertext(value: Value): Value {
   const sealed = isObject(value) ? value.$enc : undefined;
   if (isObject(sealed) && Array.isArray(sealed.parts))
-    return orderedText([sealed.merge ?? null, ...sealed.parts.map(extractCiphertext)]);
+    return stringifyOrdered([sealed.merge ?? null, ...sealed.parts.map(extractCiphertext)]);
   // Anything that is not a well-formed secret is compared unchanged.
   return isObject(sealed) && typeof sealed.ct_b64 === 'string' ? sealed.ct_b64 : value;
 }

@@ -1,13 +1,13 @@
 import type { zGenerationProgress } from '@colonnade/contracts';
 import type { z } from 'zod';
 import type { GenerationStore } from '../store/generation-store.ts';
-import type { Pending } from '../store/touches.ts';
+import type { PendingChanges } from '../store/touches.ts';
 import type { Stopwatch } from './step-times.ts';
 
 /** The state of a running generation. The minion counts are updated as it runs. */
-export type Progress = {
+export type RunningGeneration = {
   id: string;
-  pending: Pending;
+  pending: PendingChanges;
   causes: string[];
   watch: Stopwatch;
   minions: number;
@@ -19,7 +19,7 @@ export type Progress = {
  * @throws ColonnadeError `unavailable`
  */
 export function viewProgress(
-  progress: Progress | undefined,
+  progress: RunningGeneration | undefined,
   store: Pick<GenerationStore, 'pending' | 'history'>,
 ): z.output<typeof zGenerationProgress> {
   const rest = {

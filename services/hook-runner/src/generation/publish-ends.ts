@@ -1,6 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import {
-  buildOwnEvent,
+  buildSystemEvent,
   encode,
   eventMsgId,
   eventSubject,
@@ -31,7 +31,7 @@ export async function publishGenerationEnd(
 /** The event omits the failure reason, because that can contain arbitrary hook output. */
 function buildEndMessage({ id, endedAt, status, updated, failed }: GenerationRecord) {
   const type = `generation.${status}` as const;
-  const event = buildOwnEvent({
+  const event = buildSystemEvent({
     id,
     type,
     source: 'urn:colonnade:generations',

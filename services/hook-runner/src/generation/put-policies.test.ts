@@ -4,7 +4,7 @@ import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { ColonnadeError, type Compatibility, type TouchedMinion } from '@colonnade/contracts';
+import { type AffectedMinionInfo, ColonnadeError, type Compatibility } from '@colonnade/contracts';
 import { fromPlain, parseValue, type Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
@@ -13,11 +13,17 @@ import { openRunStore } from '../store/run-store.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { createMinionStep } from './minion-step.ts';
 import { packPolicy, unpackPolicy } from './packed-policy.ts';
-import { COLLECTIONS_FILE, policyFolders, readDigest, readPolicy, repairFolders } from './policy-folders.ts';
+import {
+  COLLECTIONS_FILE,
+  getPolicyFolders,
+  readDigest,
+  readPolicy,
+  repairFolders,
+} from './policy-folders.ts';
 import { createStopwatch } from './step-times.ts';
 
 const IDS = ['a', 'b', 'c'];
-const buildMinion = (id: string): TouchedMinion => ({
+const buildMinion = (id: string): AffectedMinionInfo => ({
   master: 'east',
   id,
   hostname: id,
@@ -60,7 +66,7 @@ async function startWorld(compatibility?: Compatibility) {
         watch: createStopwatch(),
       },
     );
-  const getFolders = (id: string) => policyFolders(dir, 'east', id);
+  const getFolders = (id: string) => getPolicyFolders(dir, 'east', id);
   const read = async (id: string, folder: 'current' | 'archive' = 'current') => {
     const text = await readFile(path.join(getFolders(id)[folder], 'pillar.json'), 'utf8').catch(() => 'null');
     return (JSON.parse(text) as { v?: unknown } | null)?.v;
@@ -248,11 +254,11 @@ describe('activating policies in a batch', () => {
     await world.stepOf(store).take(buildCompiled('plain'));
     const sealed = buildCompiled(SEALED, ['v']);
     // Swap the folders directly, to simulate a crash right after the swaps.
-    const { swapFolders, writeNext } = await import('./policy-folders.ts');
-    const { policyOf } = await import('./policy-text.ts');
+    const { swapFolders, writeNextPolicy } = await import('./policy-folders.ts');
+    const { serializePolicy } = await import('./policy-text.ts');
     store.beginSwap(IDS.map(buildMinion));
     for (const { minion, result } of sealed) {
-      await writeNext(world.foldersOf(minion.id), policyOf(result).text);
+      await writeNextPolicy(world.foldersOf(minion.id), serializePolicy(result).text);
       await swapFolders(world.foldersOf(minion.id));
     }
     assert.equal(await world.read('a', 'archive'), 'plain');

@@ -1,26 +1,26 @@
 import { rm } from 'node:fs/promises';
-import type { Compatibility, TouchedMinion } from '@colonnade/contracts';
-import { forEachAtOnce } from '../for-each.ts';
-import type { GenerationStore, Swapped } from '../store/generation-store.ts';
-import type { Acceptance } from '../store/shared-policies.ts';
+import type { AffectedMinionInfo, Compatibility } from '@colonnade/contracts';
+import { forEachConcurrently } from '../for-each.ts';
+import type { GenerationStore, SwappedPolicy } from '../store/generation-store.ts';
+import type { AcceptedPolicy } from '../store/shared-policies.ts';
 import type { MinionName } from '../store/touches.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { packPolicy } from './packed-policy.ts';
 import {
-  dropUnsealed,
-  folderFaultOf,
-  type Origin,
+  catchFolderProblem,
+  getPolicyFolders,
   type PolicyFolders,
-  policyFolders,
+  type PolicyOrigin,
+  purgePlaintextArchive,
   readDigest,
   swapFolders,
-  writeNext,
+  writeNextPolicy,
 } from './policy-folders.ts';
-import { STEPS, type Stopwatch } from './step-times.ts';
+import { GENERATION_STEPS, type Stopwatch } from './step-times.ts';
 
-export type NewPolicy = Swapped & {
+export type NewPolicy = SwappedPolicy & {
   text: string;
-  origin?: Origin | undefined;
+  origin?: PolicyOrigin | undefined;
   /** True if the active policies are unknown. An interrupted generation may already have activated the new ones. */
   unknown: boolean;
 };
@@ -35,7 +35,7 @@ export type ActivationContext = {
   watch: Stopwatch;
 };
 /** A minion whose policies could not be activated or removed, and whether to retry without waiting for a change. */
-export type Failure = { minion: MinionName; reason: string; retryable: boolean; gone?: true };
+export type MinionFailure = { minion: MinionName; reason: string; retryable: boolean; gone?: true };
 /** Whether each of the per-minion events has any hooks. */
 export type NodeHooks = { ready: boolean; finished: boolean };
 
@@ -62,31 +62,33 @@ const FILE_CONCURRENCY = 8;
  * @returns the minions that hooks vetoed or whose folder is unusable
  * @throws ColonnadeError `conflict`, `unavailable`
  */
-export async function putPolicies(
+export async function activatePolicies(
   allPolicies: readonly NewPolicy[],
   nodeHooks: NodeHooks,
   context: ActivationContext,
-): Promise<readonly Failure[]> {
+): Promise<readonly MinionFailure[]> {
   const { generation, store, watch } = context;
-  const failures: Failure[] = [];
+  const failures: MinionFailure[] = [];
   const filterMinions: FilterMinions = async (policies, work) => {
     const selected: NewPolicy[] = [];
-    await forEachAtOnce(policies, FILE_CONCURRENCY, async (policy) => {
-      const reason = await folderFaultOf(async () => void ((await work(policy)) && selected.push(policy)));
+    await forEachConcurrently(policies, FILE_CONCURRENCY, async (policy) => {
+      const reason = await catchFolderProblem(
+        async () => void ((await work(policy)) && selected.push(policy)),
+      );
       if (reason !== undefined) failures.push({ minion: policy.minion, reason, retryable: true });
     });
     return selected;
   };
   const share = (policies: readonly NewPolicy[], folder: keyof PolicyFolders) =>
     shareWithStandbys(policies, folder, filterMinions, failures, context);
-  const unreported = await watch.time(STEPS.write, () =>
+  const unreported = await watch.time(GENERATION_STEPS.write, () =>
     rebuildReported(allPolicies, filterMinions, context),
   );
-  const alreadyActive = await watch.time(STEPS.compare, () =>
+  const alreadyActive = await watch.time(GENERATION_STEPS.compare, () =>
     filterMinions(unreported, (policy) => isAlreadyActive(policy, context)),
   );
   const missing = unreported.filter((policy) => !alreadyActive.includes(policy));
-  const written = await watch.time(STEPS.write, () =>
+  const written = await watch.time(GENERATION_STEPS.write, () =>
     filterMinions(missing, async (policy) => {
       await stagePolicy(policy, context);
       return true;
@@ -99,7 +101,7 @@ export async function putPolicies(
         if (refusal !== undefined) failures.push({ minion: policy.minion, ...refusal });
         return refusal === undefined;
       });
-  const activated = await watch.time(STEPS.swap, async () => {
+  const activated = await watch.time(GENERATION_STEPS.swap, async () => {
     if (approved.length > 0) store.beginSwap(approved.map(({ minion }) => minion));
     const [sharedActive, sharedApproved] = [
       await share(alreadyActive, 'current'),
@@ -110,19 +112,25 @@ export async function putPolicies(
       return true;
     });
     const clean = await filterMinions([...sharedActive, ...swapped], async (policy) => {
-      await dropUnsealed(getFolders(context, policy.minion), policy.text);
+      await purgePlaintextArchive(getFolders(context, policy.minion), policy.text);
       return true;
     });
     if (clean.length > 0) store.noteSwapped(clean, nodeHooks.finished ? generation : undefined);
     return clean;
   });
-  if (nodeHooks.finished) for (const { minion } of activated) await runFinished(generation, minion, context);
+  if (nodeHooks.finished)
+    for (const { minion } of activated) await runFinishedHooks(generation, minion, context);
   return failures;
 }
 
 function stagePolicy({ minion, text, origin }: NewPolicy, context: ActivationContext): Promise<void> {
   const { generation, compatibility } = context;
-  return writeNext(getFolders(context, minion), text, origin && { ...origin, generation }, compatibility);
+  return writeNextPolicy(
+    getFolders(context, minion),
+    text,
+    origin && { ...origin, generation },
+    compatibility,
+  );
 }
 
 /**
@@ -164,12 +172,12 @@ async function shareWithStandbys(
   policies: readonly NewPolicy[],
   folder: keyof PolicyFolders,
   filterMinions: FilterMinions,
-  failures: Failure[],
+  failures: MinionFailure[],
   context: ActivationContext,
 ): Promise<readonly NewPolicy[]> {
   const { shared } = context.store;
   if (policies.length === 0 || !shared.isOn()) return policies;
-  const accepted: Acceptance[] = [];
+  const accepted: AcceptedPolicy[] = [];
   const readable = await filterMinions(policies, async ({ minion, origin }) => {
     const isServed = origin?.sources !== undefined;
     accepted.push({
@@ -198,16 +206,16 @@ async function isAlreadyActive(policy: NewPolicy, context: ActivationContext): P
  * retried until something changes.
  */
 async function runReadyHooks(
-  minion: TouchedMinion,
+  minion: AffectedMinionInfo,
   context: ActivationContext,
-): Promise<Omit<Failure, 'minion'> | undefined> {
+): Promise<Omit<MinionFailure, 'minion'> | undefined> {
   const { generation, hooksTime, hooks, watch } = context;
   const { next } = getFolders(context, minion);
   const isLate = hooksTime.leftMs <= 0;
   const startedMs = performance.now();
   const reason = isLate
     ? "the generation's time limit for hooks was reached (GENERATION_HOOKS_MS)"
-    : await watch.time(STEPS.readyHooks, () => hooks.ready(generation, minion, next));
+    : await watch.time(GENERATION_STEPS.readyHooks, () => hooks.ready(generation, minion, next));
   hooksTime.leftMs -= performance.now() - startedMs;
   if (reason === undefined) return undefined;
   await rm(next, { recursive: true, force: true });
@@ -215,17 +223,17 @@ async function runReadyHooks(
 }
 
 /** The policies are already active, so the results of these hooks are recorded but have no effect. */
-export async function runFinished(
+export async function runFinishedHooks(
   generation: string,
-  minion: TouchedMinion,
+  minion: AffectedMinionInfo,
   context: Pick<ActivationContext, 'stateDir' | 'store' | 'hooks' | 'watch'>,
 ): Promise<void> {
   const { store, hooks, watch } = context;
   const { current } = getFolders(context, minion);
-  await watch.time(STEPS.finishedHooks, () => hooks.finished(generation, minion, current));
+  await watch.time(GENERATION_STEPS.finishedHooks, () => hooks.finished(generation, minion, current));
   store.noteFinished(minion);
 }
 
 function getFolders({ stateDir }: Pick<ActivationContext, 'stateDir'>, { master, id }: MinionName) {
-  return policyFolders(stateDir, master, id);
+  return getPolicyFolders(stateDir, master, id);
 }

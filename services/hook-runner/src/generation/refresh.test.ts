@@ -3,19 +3,19 @@ import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import type { Auditor } from '@colonnade/audit';
-import { estateListTouched, estateNoteVerdicts, estateTotals } from '@colonnade/contracts';
+import { estateListAffected, estateRecordVerdicts, estateTotals } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { readHookRunnerConfig } from '../config.ts';
-import { prepareFolders } from '../prepare-folders.ts';
-import { refreshFolder, sendRefreshes } from '../refresh-queue.ts';
+import { prepareHookFolders } from '../prepare-folders.ts';
+import { getRefreshFolder, sendRefreshes } from '../refresh-queue.ts';
 import { createRunner } from '../runner.ts';
 import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { viewGenerationDetail, viewRuns } from '../views/history.ts';
-import { type GenerationDeps, generate } from './generate.ts';
-import { infoFiles } from './info-files.ts';
+import { type GenerationDeps, runGeneration } from './generate.ts';
+import { getInfoFiles } from './info-files.ts';
 
 const ID = '2026-01-31T12:00:00.000Z';
 const FOLDER = 'policy-generation-finished';
@@ -31,8 +31,8 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
     HOOKS_STATE_DIR: dir,
     NATS_NKEY_SEED: 'unused',
   });
-  await prepareFolders(config.hooksDir);
-  await mkdir(refreshFolder(dir));
+  await prepareHookFolders(config.hooksDir);
+  await mkdir(getRefreshFolder(dir));
   const folder = path.join(config.hooksDir, FOLDER);
   for (const [name, script] of Object.entries(hooks)) {
     if (script !== undefined)
@@ -49,8 +49,8 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const refreshes: unknown[] = [];
   const request = (async (endpoint: unknown, message: { generation?: string; minions: unknown }) => {
     const minion = { master: 'east', id: 'a', hostname: 'a', agent_type: 'salt', roles: [] };
-    if (endpoint === estateListTouched) return { minions: [minion] };
-    if (endpoint === estateTotals || endpoint === estateNoteVerdicts)
+    if (endpoint === estateListAffected) return { minions: [minion] };
+    if (endpoint === estateTotals || endpoint === estateRecordVerdicts)
       throw new Error('a pillar-api of 0.1 does not answer');
     if (message.generation === undefined)
       return { clock: 1, items: [{ ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } }] };
@@ -63,7 +63,7 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   const pending = generations.pending();
   assert.ok(pending !== undefined);
   const deps = { bus: { request }, store: generations, runner, telemetry };
-  await generate(pending, ID, config, { ...deps, stop: { taking: stop.signal, hooks: stop.signal } });
+  await runGeneration(pending, ID, config, { ...deps, stop: { taking: stop.signal, hooks: stop.signal } });
   const before = viewGenerationDetail({ id: ID }, generations).refresh;
   await sendRefreshes({ config, ...deps, dateGuard: { trustedNowMs: Date.now } }, stop.signal);
   const after = () => viewGenerationDetail({ id: ID }, generations).refresh;
@@ -75,7 +75,7 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
     { id: ID, check_queue: true },
     generations,
   );
-  const message = await readFile(infoFiles(dir).failure, 'utf8').catch(() => '');
+  const message = await readFile(getInfoFiles(dir).failure, 'utf8').catch(() => '');
   return {
     log,
     isFullyQueued,

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import type { Touched } from '@colonnade/contracts';
+import type { AffectedTarget } from '@colonnade/contracts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
-import { removeGone } from './remove-gone.ts';
+import { removeDeletedMinionPolicies } from './remove-gone.ts';
 
 const DAY_MS = 86_400_000;
-const ALL: Touched = { kind: 'all' };
+const ALL: AffectedTarget = { kind: 'all' };
 const east = (id: string) => ({ master: 'east', id });
 
 /** Creates folders for three minions, of which only `here` is in the estate. */
@@ -28,7 +28,7 @@ async function startWorld() {
     remove: async () => {
       const pending = store.pending();
       assert.ok(pending !== undefined);
-      return removeGone(pending, [east('here')], { stateDir }, store);
+      return removeDeletedMinionPolicies(pending, [east('here')], { stateDir }, store);
     },
     left: async () => (await readdir(path.join(stateDir, 'share', 'east'))).sort(),
     pass: (ms: number) => {

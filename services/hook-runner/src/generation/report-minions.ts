@@ -1,17 +1,17 @@
 import type { Bus } from '@colonnade/bus';
-import { estateNoteVerdicts, LIMITS, type MinionVerdict, startCall } from '@colonnade/contracts';
-import { forEachAtOnce } from '../for-each.ts';
-import { type MinionName, nameOf } from '../store/touches.ts';
-import { policyFolders, readOrigin } from './policy-folders.ts';
+import { estateRecordVerdicts, LIMITS, type MinionVerdict, startCall } from '@colonnade/contracts';
+import { forEachConcurrently } from '../for-each.ts';
+import { formatMinionName, type MinionName } from '../store/touches.ts';
+import { getPolicyFolders, readOrigin } from './policy-folders.ts';
 
 /** A minion whose pillar compiled. `isServed` is true if its master has `serve: generation`. */
-export type Digested = { minion: MinionName; digest: string; clock: number; isServed: boolean };
+export type MinionDigest = { minion: MinionName; digest: string; clock: number; isServed: boolean };
 
 export type MinionReport = {
   generation: string;
   /** The previous generation, unless this one has compiled every minion. */
   follows: string | undefined;
-  compiled: readonly Digested[];
+  compiled: readonly MinionDigest[];
   failed: readonly MinionName[];
 };
 
@@ -33,21 +33,27 @@ export async function reportMinions(
   for (let offset = 0; offset === 0 || offset < allVerdicts.length; offset += LIMITS.pageRows) {
     const verdicts = allVerdicts.slice(offset, offset + LIMITS.pageRows);
     const end = offset + verdicts.length === allVerdicts.length ? { follows } : undefined;
-    await bus.request(estateNoteVerdicts, { generation, verdicts, end }, startCall(BUDGET_MS));
+    await bus.request(estateRecordVerdicts, { generation, verdicts, end }, startCall(BUDGET_MS));
   }
 }
 
 async function listVerdicts(stateDir: string, { compiled, failed }: MinionReport): Promise<MinionVerdict[]> {
   const verdicts = new Map<string, MinionVerdict>();
-  await forEachAtOnce(compiled, FILE_CONCURRENCY, async ({ minion, digest, clock, isServed }) => {
+  await forEachConcurrently(compiled, FILE_CONCURRENCY, async ({ minion, digest, clock, isServed }) => {
     const { master, id } = minion;
     // Unchanged policies keep the ID of the generation that wrote them, and that is the ID that mergers report.
-    const origin = isServed ? await readOrigin(policyFolders(stateDir, master, id).current) : undefined;
+    const origin = isServed ? await readOrigin(getPolicyFolders(stateDir, master, id).current) : undefined;
     const accepted = origin?.generation;
-    verdicts.set(nameOf(minion), { master, id, compiled: { digest, clock }, accepted, is_rejected: false });
+    verdicts.set(formatMinionName(minion), {
+      master,
+      id,
+      compiled: { digest, clock },
+      accepted,
+      is_rejected: false,
+    });
   });
   for (const { master, id } of failed) {
-    const name = nameOf({ master, id });
+    const name = formatMinionName({ master, id });
     verdicts.set(name, { ...verdicts.get(name), master, id, is_rejected: true });
   }
   return [...verdicts.values()];

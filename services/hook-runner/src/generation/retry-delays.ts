@@ -1,12 +1,12 @@
-import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 
 /**
  * The delay before the next generation. Incoming changes can shorten it from `atMostMs` to `atLeastMs`, but no further.
  */
-export type Pause = { atMostMs: number; atLeastMs: number; failures: number };
+export type GenerationBackoff = { atMostMs: number; atLeastMs: number; failures: number };
 
 /** The first delay after a failure that may be temporary. */
-export const RETRY_MS = 5000;
+export const INITIAL_RETRY_MS = 5000;
 const MAX_DELAY_MS = 10 * 60 * 1000;
 /** After two or more failures, even a new change must wait this long to trigger a generation. */
 const BACKOFF_AFTER_CHANGE: Backoff = { firstMs: 5000, maxMs: 60_000 };
@@ -16,9 +16,14 @@ const BACKOFF_AFTER_CHANGE: Backoff = { firstMs: 5000, maxMs: 60_000 };
  * may be causing the failure.
  * @param failures the number of consecutive failures with the same reason
  */
-export function pauseAfterFailure(failures: number, firstMs: number, random: number = Math.random()): Pause {
+export function computeGenerationBackoff(
+  failures: number,
+  firstMs: number,
+  random: number = Math.random(),
+): GenerationBackoff {
   const atMostMs = computeDelayMs(failures, firstMs, random);
-  const atLeastMs = failures < 2 ? 0 : Math.min(backoffMs(failures - 1, BACKOFF_AFTER_CHANGE), atMostMs);
+  const atLeastMs =
+    failures < 2 ? 0 : Math.min(computeBackoffMs(failures - 1, BACKOFF_AFTER_CHANGE), atMostMs);
   return { atMostMs, atLeastMs, failures };
 }
 
@@ -26,13 +31,13 @@ export function pauseAfterFailure(failures: number, firstMs: number, random: num
  * Returns the delay before retrying a minion that has failed `tries` times. Other minions do not wait for it.
  * @param random a random number from 0 to 1. All minions in a generation share it, so that they are retried together
  */
-export function retryInMs(tries: number, random: number): number {
-  return computeDelayMs(tries, RETRY_MS, random);
+export function computeRetryDelayMs(tries: number, random: number): number {
+  return computeDelayMs(tries, INITIAL_RETRY_MS, random);
 }
 
 function computeDelayMs(failures: number, firstMs: number, random: number): number {
   return Math.min(
-    backoffMs(failures, { firstMs, maxMs: MAX_DELAY_MS, jitter: [1, 1.2] }, random),
+    computeBackoffMs(failures, { firstMs, maxMs: MAX_DELAY_MS, jitter: [1, 1.2] }, random),
     MAX_DELAY_MS,
   );
 }

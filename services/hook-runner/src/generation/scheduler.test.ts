@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdir, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
-import { ColonnadeError, estateListTouched, estateTotals, type Touched } from '@colonnade/contracts';
+import { type AffectedTarget, ColonnadeError, estateListAffected, estateTotals } from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -11,7 +11,7 @@ import type { GenerationStore } from '../store/generation-store.ts';
 import { openRunStore } from '../store/run-store.ts';
 import { createTelemetry } from '../telemetry.ts';
 import type { GenerationDeps } from './generate.ts';
-import { policyFolders } from './policy-folders.ts';
+import { getPolicyFolders } from './policy-folders.ts';
 import { createScheduler } from './scheduler.ts';
 
 type CompileStub = (minion: string) => unknown;
@@ -42,7 +42,7 @@ async function startWorld(
   const compiled: string[] = [];
   const request = (async (
     endpoint: unknown,
-    message: { touched?: Touched; minions?: { minion_id: string }[] },
+    message: { touched?: AffectedTarget; minions?: { minion_id: string }[] },
   ) => {
     if (endpoint === estateTotals) {
       estate.counted += 1;
@@ -50,7 +50,7 @@ async function startWorld(
       estate.whileDebouncing();
       return totals;
     }
-    if (endpoint === estateListTouched) {
+    if (endpoint === estateListAffected) {
       const id = message.touched?.kind === 'minion' ? message.touched.id : 'a';
       return { minions: [{ master: 'east', id, hostname: id, agent_type: 'salt', roles: [] }] };
     }
@@ -92,7 +92,7 @@ async function startWorld(
       store.touch([id === undefined ? { kind: 'all' } : { kind: 'minion', master: 'east', id }], options);
       scheduler.noteChange();
     },
-    policies: (id: string) => policyFolders(dir, 'east', id).current,
+    policies: (id: string) => getPolicyFolders(dir, 'east', id).current,
     compiled,
     estate,
     left: () => store.pending()?.touched,

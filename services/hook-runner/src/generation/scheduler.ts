@@ -2,18 +2,18 @@ import { isFromFuture, type TraceContext } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { NextRound } from '@colonnade/service-kit/jobs';
-import { currentTrace, inSpan } from '@colonnade/service-kit/spans';
+import { getCurrentTrace, withSpan } from '@colonnade/service-kit/spans';
 import type { HookRunnerConfig } from '../config.ts';
-import { checkFolders } from './check-folders.ts';
-import { findTotals } from './compile.ts';
-import { type GenerationDeps, generate } from './generate.ts';
-import { pauseAfterFailure, RETRY_MS } from './retry-delays.ts';
+import { checkPolicyFolders } from './check-folders.ts';
+import { fetchEstateTotals } from './compile.ts';
+import { type GenerationDeps, runGeneration } from './generate.ts';
+import { computeGenerationBackoff, INITIAL_RETRY_MS } from './retry-delays.ts';
 
 /**
  * Decides when generations run. Changes in quick succession share a generation, and changes made during one go into the
  * next.
  */
-export type Scheduler = {
+export type GenerationScheduler = {
   /** Call this after recording a change in the store, and then wake the job. */
   noteChange(): void;
   /**
@@ -24,7 +24,7 @@ export type Scheduler = {
 };
 
 /** The delay before a vetoed generation is retried, and the longest time between reads of the store. */
-export const LOOK_EVERY_MS = 60_000;
+export const SCHEDULER_POLL_MS = 60_000;
 
 /**
  * Set when the last generation failed as a whole. The next one starts at `latestMs`, or at `earliestMs` if there is a
@@ -36,7 +36,7 @@ export function createScheduler(
   config: HookRunnerConfig,
   deps: Omit<GenerationDeps, 'stop'> & { dateGuard?: Pick<DateWatch, 'isSetBack'> },
   nowMs: () => number = () => performance.now(),
-): Scheduler {
+): GenerationScheduler {
   const { store, telemetry } = deps;
   /** Undefined until the folders have been checked. */
   let lastId: string | undefined;
@@ -51,14 +51,14 @@ export function createScheduler(
     return trace;
   };
   const planRetry = (id: string, { why, initialMs }: GenerationFailure): Retry => {
-    const wait = pauseAfterFailure(why === retry?.why ? retry.failures + 1 : 1, initialMs);
+    const wait = computeGenerationBackoff(why === retry?.why ? retry.failures + 1 : 1, initialMs);
     telemetry.generationWaits(id, wait);
     const { failures, atLeastMs, atMostMs } = wait;
     return { why, failures, earliestMs: nowMs() + atLeastMs, latestMs: nowMs() + atMostMs };
   };
   const generateIfDue = async (stop: GenerationDeps['stop']): Promise<NextRound> => {
     if (lastId === undefined) {
-      await checkFolders(config, store, telemetry, stop.taking);
+      await checkPolicyFolders(config, store, telemetry, stop.taking);
       lastId = store.history(1)[0]?.id ?? '';
     }
     if (isFromFuture(Date.parse(lastId)) && !deps.dateGuard?.isSetBack()) {
@@ -70,16 +70,16 @@ export function createScheduler(
     if (waitMs > 0) return { pauseMs: waitMs };
     // Read this before `pending()`. In the opposite order, a retry that became due between the two reads would be
     // missed.
-    const dueInMs = store.dueInMs() ?? LOOK_EVERY_MS;
+    const dueInMs = store.dueInMs() ?? SCHEDULER_POLL_MS;
     const isWaiting = store.pending() !== undefined;
     telemetry.changesWait(isWaiting);
     if (!isWaiting) {
       takeChanges();
-      return { pauseMs: Math.min(dueInMs, LOOK_EVERY_MS) };
+      return { pauseMs: Math.min(dueInMs, SCHEDULER_POLL_MS) };
     }
     // Count the estate's totals during the debounce delay. They stay valid unless another change arrives.
     const changesBefore = changes;
-    const earlyTotals = findTotals(deps.bus);
+    const earlyTotals = fetchEstateTotals(deps.bus);
     await pause(config.generationDebounceMs, stop.taking);
     const totals = changes === changesBefore ? earlyTotals : undefined;
     const trace = takeChanges();
@@ -87,7 +87,7 @@ export function createScheduler(
     if (stop.taking.aborted || pending === undefined) return 'more';
     const id = nextId(lastId);
     lastId = id;
-    const failure = await inSpan(
+    const failure = await withSpan(
       'generation',
       { traceparent: undefined, ...trace, attributes: { 'colonnade.generation': id } },
       () => generateOnce(pending, id, config, { ...deps, stop }, totals),
@@ -101,7 +101,7 @@ export function createScheduler(
   return {
     noteChange() {
       changes += 1;
-      firstTrace ??= currentTrace();
+      firstTrace ??= getCurrentTrace();
     },
     generateIfDue: (stop) =>
       generateIfDue(stop).catch((error: unknown) => {
@@ -118,14 +118,18 @@ type GenerationFailure = { why: string; initialMs: number };
  * Returns a `GenerationFailure` only when the whole generation needs a retry. Minions that fail individually are retried on
  * their own schedules.
  */
-async function generateOnce(...args: Parameters<typeof generate>): Promise<GenerationFailure | undefined> {
+async function generateOnce(
+  ...args: Parameters<typeof runGeneration>
+): Promise<GenerationFailure | undefined> {
   const [, id, , deps] = args;
   try {
-    const { failed, reason } = await generate(...args);
-    return reason === undefined || failed.length > 0 ? undefined : { why: reason, initialMs: LOOK_EVERY_MS };
+    const { failed, reason } = await runGeneration(...args);
+    return reason === undefined || failed.length > 0
+      ? undefined
+      : { why: reason, initialMs: SCHEDULER_POLL_MS };
   } catch (error) {
     deps.telemetry.generationBroken(id, error);
-    return { why: String(error), initialMs: RETRY_MS };
+    return { why: String(error), initialMs: INITIAL_RETRY_MS };
   }
 }
 

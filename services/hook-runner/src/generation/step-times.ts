@@ -1,5 +1,5 @@
 /** The steps of a generation, in order. The names match Rudder's timing summary wherever it has an equivalent. */
-export const STEPS = {
+export const GENERATION_STEPS = {
   startHooks: 'Run pre-gen scripts hooks',
   findTouched: 'Fetch all information',
   compile: 'Build target configuration',
@@ -12,7 +12,7 @@ export const STEPS = {
   tell: 'Save generation information',
   endHooks: 'Run post generation hooks',
 } as const;
-type Step = (typeof STEPS)[keyof typeof STEPS];
+type Step = (typeof GENERATION_STEPS)[keyof typeof GENERATION_STEPS];
 export type Stopwatch = ReturnType<typeof createStopwatch>;
 
 /**
@@ -20,9 +20,9 @@ export type Stopwatch = ReturnType<typeof createStopwatch>;
  * together, so one step's time can exceed the total.
  */
 export function createStopwatch() {
-  const steps = new Map<Step, number>(Object.values(STEPS).map((step) => [step, 0]));
+  const steps = new Map<Step, number>(Object.values(GENERATION_STEPS).map((step) => [step, 0]));
   const createdMs = performance.now();
-  let current: Step = STEPS.startHooks;
+  let current: Step = GENERATION_STEPS.startHooks;
   const add = (step: Step, startedMs: number) =>
     steps.set(step, (steps.get(step) ?? 0) + performance.now() - startedMs);
   return {

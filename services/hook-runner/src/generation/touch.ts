@@ -1,11 +1,11 @@
 import {
+  type AffectedTarget,
   type CloudEvent,
   cloudEventType,
   EVENT_DATA,
   parseEnv,
-  type Touched,
-  zPillarEventPlace,
-  zTouched,
+  zAffectedTarget,
+  zPillarEventLocation,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
 import type { MinionName } from '../store/touches.ts';
@@ -13,32 +13,32 @@ import type { MinionName } from '../store/touches.ts';
 const IMPORTED = cloudEventType('estate.imported');
 const DELETED = cloudEventType('minion.deleted');
 const MOVED = cloudEventType('minion.moved');
-const zPillarData = zPillarEventPlace.omit({ name: true });
+const zPillarData = zPillarEventLocation.omit({ name: true });
 const zMinionData = EVENT_DATA['minion.updated'].pick({ master: true, id: true });
 const zMovedData = EVENT_DATA['minion.moved'].pick({ id: true, from_master: true });
-const zNamedData = zPillarEventPlace.pick({ name: true });
+const zNamedData = zPillarEventLocation.pick({ name: true });
 const zCollectionData = EVENT_DATA['collection.updated'].pick({ id: true });
 const zMasterData = EVENT_DATA['master.updated'].pick({ serve: true });
 const zImportData = EVENT_DATA['estate.imported'].pick({ scopes: true });
 const zPillarMovedData = zPillarData.extend({ from: zPillarData });
 
-export const EVERYBODY: readonly Touched[] = [{ kind: 'all' }];
+export const ALL_MINIONS: readonly AffectedTarget[] = [{ kind: 'all' }];
 
 /**
  * Returns the minions whose policies an event may change. Masters' environments, inventories and task pillars are not
  * part of any policy. An unreadable event touches every minion.
  */
-export function touchedBy(event: CloudEvent): readonly Touched[] {
+export function listTouchedByEvent(event: CloudEvent): readonly AffectedTarget[] {
   try {
     if (event.type === IMPORTED) return listTouchedByScopes(zImportData.parse(event.data).scopes);
     return readTouched(event);
   } catch {
-    return EVERYBODY;
+    return ALL_MINIONS;
   }
 }
 
 /** Describes a change for people, such as `pillar.updated motd at clock 42`. */
-export function causeOf({ type, subject, data, clock }: CloudEvent): string {
+export function describeChangeCause({ type, subject, data, clock }: CloudEvent): string {
   const name = zNamedData.safeParse(data).data?.name ?? subject;
   return `${type.replace(/^colonnade\.|\.v\d+$/gu, '')} ${name} at clock ${clock}`;
 }
@@ -47,23 +47,23 @@ export function causeOf({ type, subject, data, clock }: CloudEvent): string {
  * Returns the minion whose folder can be removed once the event's hooks have finished, because it was deleted or moved
  * to another master.
  */
-export function goneBy({ type, data }: Pick<CloudEvent, 'type' | 'data'>): MinionName | undefined {
+export function findRemovedMinion({ type, data }: Pick<CloudEvent, 'type' | 'data'>): MinionName | undefined {
   if (type === DELETED) return zMinionData.safeParse(data).data;
   if (type !== MOVED) return undefined;
   const moved = zMovedData.safeParse(data).data;
   return moved === undefined ? undefined : { master: moved.from_master, id: moved.id };
 }
 
-function readTouched({ type, data }: CloudEvent): readonly Touched[] {
+function readTouched({ type, data }: CloudEvent): readonly AffectedTarget[] {
   const [, aggregate, action] = /^colonnade\.([a-z]+)\.([a-z-]+)\.v\d+$/u.exec(type) ?? [];
   if (aggregate === 'collection') {
-    return [zTouched.parse({ kind: 'collection', id: zCollectionData.parse(data).id })];
+    return [zAffectedTarget.parse({ kind: 'collection', id: zCollectionData.parse(data).id })];
   }
   if (aggregate === 'minion') {
     if (action?.startsWith('inventory-')) return [];
-    // After a move, the minion is compiled only under its new master. `goneBy` handles the old one.
+    // After a move, the minion is compiled only under its new master. `findRemovedMinion` handles the old one.
     const { master, id } = zMinionData.parse(data);
-    return [zTouched.parse({ kind: 'minion', master, id })];
+    return [zAffectedTarget.parse({ kind: 'minion', master, id })];
   }
   // The master's minions need a generation that records where their secrets come from.
   if (
@@ -71,35 +71,36 @@ function readTouched({ type, data }: CloudEvent): readonly Touched[] {
     action === 'updated' &&
     zMasterData.safeParse(data).data?.serve === 'generation'
   )
-    return EVERYBODY;
+    return ALL_MINIONS;
   if (aggregate !== 'pillar') return [];
   if (action !== 'moved') return listTouchedByPillar(zPillarData.parse(data));
   const { from, ...to } = zPillarMovedData.parse(data);
   const touched = [...listTouchedByPillar(from), ...listTouchedByPillar(to)];
-  return touched.some(({ kind }) => kind === 'all') ? EVERYBODY : touched;
+  return touched.some(({ kind }) => kind === 'all') ? ALL_MINIONS : touched;
 }
 
 function listTouchedByPillar({
   tgt_type,
   tgt_id,
   pillarenv,
-}: z.infer<typeof zPillarData>): readonly Touched[] {
-  if (tgt_type === 'root') return EVERYBODY;
-  if (tgt_type === 'collection') return [zTouched.parse({ kind: 'collection', id: tgt_id })];
+}: z.infer<typeof zPillarData>): readonly AffectedTarget[] {
+  if (tgt_type === 'root') return ALL_MINIONS;
+  if (tgt_type === 'collection') return [zAffectedTarget.parse({ kind: 'collection', id: tgt_id })];
   if (tgt_type !== 'minion') return [];
   // The format is `minion_id:{id};master:{master}`, and neither ID can contain a separator.
   const master = pillarenv.slice(pillarenv.lastIndexOf(';master:') + ';master:'.length);
-  return [zTouched.parse({ kind: 'minion', master, id: tgt_id })];
+  return [zAffectedTarget.parse({ kind: 'minion', master, id: tgt_id })];
 }
 
 /** An import event lists the scopes of its pillars. A plain environment or an unknown scope touches every minion. */
-function listTouchedByScopes(scopes: readonly string[]): readonly Touched[] {
-  const touched = scopes.flatMap((scope): Touched[] => {
+function listTouchedByScopes(scopes: readonly string[]): readonly AffectedTarget[] {
+  const touched = scopes.flatMap((scope): AffectedTarget[] => {
     const env = parseEnv(scope);
-    if (env.kind === 'collection') return [zTouched.parse({ kind: 'collection', id: env.collectionId })];
+    if (env.kind === 'collection')
+      return [zAffectedTarget.parse({ kind: 'collection', id: env.collectionId })];
     if (env.kind === 'minion')
-      return [zTouched.parse({ kind: 'minion', master: env.master, id: env.minionId })];
+      return [zAffectedTarget.parse({ kind: 'minion', master: env.master, id: env.minionId })];
     return env.kind === 'task' || env.kind === 'task_tpl' ? [] : [{ kind: 'all' }];
   });
-  return touched.some(({ kind }) => kind === 'all') ? EVERYBODY : touched;
+  return touched.some(({ kind }) => kind === 'all') ? ALL_MINIONS : touched;
 }

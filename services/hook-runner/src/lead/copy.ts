@@ -1,4 +1,4 @@
-import type { Bus, Entry, StoredMessage } from '@colonnade/bus';
+import type { Bus, NewEntry, StoredMessage } from '@colonnade/bus';
 import {
   ColonnadeError,
   HOOK_HISTORY_PREFIX,
@@ -8,23 +8,23 @@ import {
 } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import { type NextRound, startJobs } from '@colonnade/service-kit/jobs';
-import { DELETED, type HistoryRow } from '../store/history-rows.ts';
+import { type HistoryRow, TOMBSTONE_PAYLOAD } from '../store/history-rows.ts';
 import type { RunStore } from '../store/run-store.ts';
-import type { CopyLink } from '../store/shared-policies.ts';
+import type { HistoryCopyLink } from '../store/shared-policies.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { type HeldLease, leaseLost } from './lease.ts';
-import { createSpace } from './space.ts';
+import { type HeldLease, leaseLostError } from './lease.ts';
+import { createHistoryCapacity } from './space.ts';
 
 const ROW_BATCH_SIZE = 256;
 /** A deleted row is replaced by a tombstone, which expires after this many seconds. */
-export const DELETION_KEEP_S = 60;
+export const TOMBSTONE_TTL_S = 60;
 const HEADER_BYTES = 1024;
 /** How long a stopping leader waits for NATS to accept its last rows. */
 const RELEASE_TIMEOUT_MS = 2000;
 
 /** The leader's copy of its store in HOOK_HISTORY. */
-export type Copy = AsyncDisposable &
-  CopyLink & {
+export type HistoryCopy = AsyncDisposable &
+  HistoryCopyLink & {
     /** Makes the release invite a standby to take over at once, instead of waiting for this runner to restart. */
     handOver(): void;
   };
@@ -38,12 +38,12 @@ type CopyDeps = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Teleme
  * lease.
  * @param options.stopWaiting aborts a pending `flush`
  */
-export function startCopy(
+export function startHistoryCopy(
   { bus, store, lease, telemetry }: CopyDeps,
   options: { maxBytes: number; failover: Failover; stopWaiting: AbortSignal },
-): Copy {
+): HistoryCopy {
   const failover = trackFailover({ store, lease, telemetry }, options.failover);
-  const capacity = createSpace(options.maxBytes, {
+  const capacity = createHistoryCapacity(options.maxBytes, {
     readSize: () => bus.readStreamEnds(HOOK_HISTORY_STREAM),
     async dropHistory(bytes) {
       if (failover.giveUp()) return false;
@@ -81,7 +81,7 @@ export function startCopy(
       jobs.sendChanges.wake();
       await round.promise;
     }
-    if (!isSent() || !lease.isHeld()) throw leaseLost();
+    if (!isSent() || !lease.isHeld()) throw leaseLostError();
   };
   const jobs = startJobs(
     {
@@ -138,8 +138,8 @@ function trackFailover({ store, lease, telemetry }: Omit<CopyDeps, 'bus'>, initi
   };
 }
 
-function toEntry({ table, id, payload }: HistoryRow): Entry {
-  const ttlS = payload === DELETED ? DELETION_KEEP_S : undefined;
+function toEntry({ table, id, payload }: HistoryRow): NewEntry {
+  const ttlS = payload === TOMBSTONE_PAYLOAD ? TOMBSTONE_TTL_S : undefined;
   return { subject: `${HOOK_HISTORY_PREFIX}.${table}.${id}`, payload, ttlS };
 }
 
@@ -147,7 +147,7 @@ function toEntry({ table, id, payload }: HistoryRow): Entry {
  * Reads the next page of rows from the copy, along with the page's last sequence number.
  * @returns undefined if there are no more rows
  */
-export async function readRows(
+export async function readHistoryRows(
   bus: Bus,
   afterSeq: number,
 ): Promise<{ rows: HistoryRow[]; lastSeq: number } | undefined> {
@@ -170,12 +170,16 @@ function toRow({ subject, payload }: StoredMessage): HistoryRow {
 export async function trackChanges({ bus, store, lease, telemetry }: CopyDeps): Promise<void> {
   await store.rows.track(async function* () {
     let [afterSeq, count] = [0, 0];
-    for (let page = await readRows(bus, 0); page !== undefined; page = await readRows(bus, afterSeq)) {
+    for (
+      let page = await readHistoryRows(bus, 0);
+      page !== undefined;
+      page = await readHistoryRows(bus, afterSeq)
+    ) {
       yield page.rows;
       [afterSeq, count] = [page.lastSeq, count + page.rows.length];
       await lease.renewIfDue();
     }
-    if (afterSeq < lease.claimSeq) throw serverLags();
+    if (afterSeq < lease.claimSeq) throw staleReadError();
     if (count === 0) return;
     // The policies were lost with the old folder, so regenerate them.
     store.generations.touch([{ kind: 'all', cause: 'a new state folder' }], {});
@@ -184,6 +188,6 @@ export async function trackChanges({ bus, store, lease, telemetry }: CopyDeps): 
 }
 
 /** The error for a stale read. Any NATS server can answer a read, even one that is still catching up. */
-export function serverLags(): ColonnadeError {
+export function staleReadError(): ColonnadeError {
   return new ColonnadeError('unavailable', `a NATS server has not caught up on ${HOOK_HISTORY_STREAM} yet`);
 }

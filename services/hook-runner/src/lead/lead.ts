@@ -3,27 +3,27 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
-import type { OwnVitals } from '@colonnade/contracts';
+import type { ServiceVitals } from '@colonnade/contracts';
 import {
   acquireFileLock,
   type FileLock,
-  fileIdentity,
-  type Hold,
+  getFileIdentity,
+  type LockMonitor,
+  monitorLock,
   pause,
-  untilAborted,
-  watchHold,
+  waitForAbort,
 } from '@colonnade/service-kit';
 import type { DateWatch } from '@colonnade/service-kit/date-guard';
-import type { Fitness } from '@colonnade/service-kit/fitness';
+import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import { poll } from '@colonnade/service-kit/retry';
 import type { HookRunnerConfig } from '../config.ts';
-import { endGroup, processBirth } from '../run/process.ts';
+import { readProcessStartTime, terminateProcessGroup } from '../run/process.ts';
 import { openRunStore, type RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Copy } from './copy.ts';
-import { type HeldLease, LAST_GRACE_MS } from './lease.ts';
-import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
-import { standBy } from './stand-by.ts';
+import type { HistoryCopy } from './copy.ts';
+import { type HeldLease, LEASE_LOST_GRACE_MS } from './lease.ts';
+import { LEASE_POLL_MS, watchReaders } from './readers.ts';
+import { waitForLease } from './stand-by.ts';
 import { sharePolicies, takeOver } from './take-over.ts';
 
 /**
@@ -37,35 +37,35 @@ const EXIT_POLL_MS = 5;
  * `lost` is aborted when another process may be the leader, or when the lock file or database has been moved. `isHeld`
  * checks the same conditions on demand.
  */
-export type Lead = Pick<Hold, 'lost' | 'isHeld'> & { store: RunStore };
+export type RunnerLeadership = Pick<LockMonitor, 'lost' | 'isHeld'> & { store: RunStore };
 
-export type LeadParts = {
+export type LeadershipDeps = {
   config: HookRunnerConfig;
   bus: Bus;
   telemetry: Telemetry;
-  fitness: Pick<Fitness, 'standsDown' | 'nextChange'>;
+  fitness: Pick<FitnessMonitor, 'standsDown' | 'nextChange'>;
   dateGuard: DateWatch;
-  readStandbyVitals(): Promise<OwnVitals>;
+  readStandbyVitals(): Promise<ServiceVitals>;
   /** Reports whether this runner leads or could take over now. */
   noteCanLead(canLead: boolean): void;
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
   /** @param term undefined for a leader without a lease */
-  work(lead: Lead, standDown: AbortSignal, term: string | undefined): Promise<void>;
+  work(lead: RunnerLeadership, standDown: AbortSignal, term: string | undefined): Promise<void>;
 };
 
 /**
  * Waits until this process is the leader, and then does the work. Within one state folder, leadership is an OS file
  * lock plus a fence number that every store write checks. Across state folders, it is a lease in HOOK_HISTORY.
  */
-export async function leadOnce(deps: LeadParts, stopping: AbortSignal): Promise<void> {
+export async function runLeaderTerm(deps: LeadershipDeps, stopping: AbortSignal): Promise<void> {
   const { config, bus, telemetry, fitness, noteCanLead } = deps;
   const lockFile = path.join(config.stateDir, 'leader.lock');
   const change = fitness.nextChange();
   const signal = AbortSignal.any([stopping, change]);
   using standbyResources = new DisposableStack();
   standbyResources.use(bus.serveVitals('hook-runner', deps.readStandbyVitals));
-  if (fitness.standsDown()) return await untilAborted(signal);
+  if (fitness.standsDown()) return await waitForAbort(signal);
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   noteCanLead(config.failover !== 'standby');
   using _resetCanLead = { [Symbol.dispose]: () => noteCanLead(false) };
@@ -83,9 +83,9 @@ export async function leadOnce(deps: LeadParts, stopping: AbortSignal): Promise<
   const stopWaiting = AbortSignal.any([signal, lead.lost]);
   await terminateOrphans(store, config.graceMs, telemetry);
   await using leaseResources = new AsyncDisposableStack();
-  let copy: Copy | undefined;
+  let copy: HistoryCopy | undefined;
   if (config.historyCopy) {
-    const claim = await standBy(
+    const claim = await waitForLease(
       { ...deps, store, lock: buildLockName(lockFile), onLook: noteCanLead },
       stopWaiting,
     );
@@ -113,12 +113,12 @@ export async function leadOnce(deps: LeadParts, stopping: AbortSignal): Promise<
  * Waits while another runner is consuming events. This is the best available safeguard when there is no history stream,
  * and therefore no lease.
  */
-async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortSignal): Promise<void> {
+async function waitForOtherReaders({ bus, telemetry }: LeadershipDeps, signal: AbortSignal): Promise<void> {
   const readers = watchReaders(bus);
   for (let isLogged = false; !signal.aborted; isLogged = true) {
     if ((await readers.look().catch(() => 'none')) === 'none') return;
     if (!isLogged) telemetry.follows('unknown');
-    await pause(LOOK_EVERY_MS, signal);
+    await pause(LEASE_POLL_MS, signal);
   }
 }
 
@@ -128,9 +128,9 @@ async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortS
  */
 function buildLockName(file: string): string {
   try {
-    return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()}:${fileIdentity(file)}`;
+    return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()}:${getFileIdentity(file)}`;
   } catch {
-    return `${hostname()}:${fileIdentity(file)}`;
+    return `${hostname()}:${getFileIdentity(file)}`;
   }
 }
 
@@ -139,15 +139,17 @@ function openLeadership(
   lock: FileLock,
   dateGuard: DateWatch,
   isLeased: () => boolean,
-): Disposable & Lead & Pick<Hold, 'giveUp'> {
-  let hold: Hold | undefined;
+): Disposable & RunnerLeadership & Pick<LockMonitor, 'giveUp'> {
+  let hold: LockMonitor | undefined;
   const store = openRunStore(file, {
     dateGuard,
     isHeld: () => hold?.isHeld() === true,
     onLost: () => hold?.giveUp(),
   });
-  const initialIdentity = fileIdentity(file);
-  const watchedHold = watchHold(() => isLeased() && lock.isHeld() && fileIdentity(file) === initialIdentity);
+  const initialIdentity = getFileIdentity(file);
+  const watchedHold = monitorLock(
+    () => isLeased() && lock.isHeld() && getFileIdentity(file) === initialIdentity,
+  );
   hold = watchedHold;
   return {
     ...watchedHold,
@@ -165,7 +167,7 @@ function openLeadership(
  */
 function killHooksOnLeaseLoss(
   lease: HeldLease,
-  lead: Lead & Pick<Hold, 'giveUp'>,
+  lead: RunnerLeadership & Pick<LockMonitor, 'giveUp'>,
   telemetry: Telemetry,
 ): Disposable {
   const resources = new DisposableStack();
@@ -173,7 +175,7 @@ function killHooksOnLeaseLoss(
   resources.use(
     addAbortListener(lease.lost, () => {
       lead.giveUp();
-      resources.adopt(setTimeout(kill, LAST_GRACE_MS), clearTimeout);
+      resources.adopt(setTimeout(kill, LEASE_LOST_GRACE_MS), clearTimeout);
     }),
   );
   return resources;
@@ -184,11 +186,14 @@ function killHooksOnLeaseLoss(
  * hooks.
  */
 async function terminateOrphans(store: RunStore, graceMs: number, telemetry: Telemetry): Promise<void> {
-  const orphans = store.underWay().filter(({ pid, birth }) => processBirth(pid) === birth);
+  const orphans = store.underWay().filter(({ pid, birth }) => readProcessStartTime(pid) === birth);
   await Promise.all(
     orphans.map(async ({ pid, birth }) => {
-      await endGroup(pid, graceMs);
-      await poll({ limitMs: EXIT_TIMEOUT_MS, pause: EXIT_POLL_MS }, () => processBirth(pid) !== birth);
+      await terminateProcessGroup(pid, graceMs);
+      await poll(
+        { limitMs: EXIT_TIMEOUT_MS, pause: EXIT_POLL_MS },
+        () => readProcessStartTime(pid) !== birth,
+      );
       telemetry.orphanEnded(pid);
     }),
   );

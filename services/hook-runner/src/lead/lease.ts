@@ -1,4 +1,4 @@
-import type { Bus, Entry } from '@colonnade/bus';
+import type { Bus, NewEntry } from '@colonnade/bus';
 import {
   ColonnadeError,
   decode,
@@ -14,9 +14,9 @@ const RENEW_MS = 2000;
  * The leader steps down this long after sending its last confirmed renewal. That is long enough to ride out a NATS
  * election.
  */
-export const HOLD_MS = 15_000;
+export const LEASE_HOLD_MS = 15_000;
 /** How long a leader's hooks have to exit after it loses the lease. */
-export const LAST_GRACE_MS = 3000;
+export const LEASE_LOST_GRACE_MS = 3000;
 /** Another runner takes over when it has seen no renewal for this long. */
 export const TAKEOVER_MS = 20_000;
 
@@ -38,13 +38,13 @@ const zLease = z.object({
   is_handed_over: z.boolean().optional(),
 });
 export type LeaseRecord = z.infer<typeof zLease>;
-export type SeenLease = LeaseRecord & { seq: number };
+export type ObservedLease = LeaseRecord & { seq: number };
 
 /**
  * Reads the lease. The result may be stale, because any NATS server can answer. Only a successful conditional write
  * proves that it was current.
  */
-export async function readLease(bus: Bus): Promise<SeenLease | undefined> {
+export async function readLease(bus: Bus): Promise<ObservedLease | undefined> {
   const range = { from: { afterSeq: 0 }, limit: 1, subject: HOOK_LEASE_SUBJECT };
   const [message] = await bus.readStream(HOOK_HISTORY_STREAM, range);
   return message && { ...decode(zLease, message.payload), seq: message.seq };
@@ -66,7 +66,7 @@ export type HeldLease = Disposable & {
   /** Changes the record, which makes the next renewal due immediately. */
   amend(changes: Partial<LeaseRecord>): void;
   /** Stores entries in order. NATS rejects them once another runner has claimed the lease. */
-  write(entries: readonly Entry[]): Promise<void>;
+  write(entries: readonly NewEntry[]): Promise<void>;
 };
 
 /**
@@ -86,7 +86,7 @@ export async function claimLease(
 function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: number): HeldLease {
   const lost = new AbortController();
   let [record, stored, seq, renewedMs] = [claim, claim, claimSeq, claimedMs];
-  const remainingMs = () => renewedMs + HOLD_MS - performance.now();
+  const remainingMs = () => renewedMs + LEASE_HOLD_MS - performance.now();
   const scheduleExpiry = () => setTimeout(() => lost.abort(), Math.max(0, remainingMs()));
   let expiry = scheduleExpiry();
   const isHeld = () => {
@@ -98,7 +98,7 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
    * @returns whether it was stored
    */
   const renewWith = async (send: (payload: Uint8Array) => Promise<number | undefined>): Promise<boolean> => {
-    if (!isHeld()) throw leaseLost();
+    if (!isHeld()) throw leaseLostError();
     const [sent, sentMs] = [record, performance.now()];
     const next = await send(encode(zLease, sent));
     if (next === undefined) return false;
@@ -117,7 +117,9 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
       if (observed.term === claim.term) seq = observed.seq;
       else lost.abort();
     }
-    throw isHeld() ? new ColonnadeError('unavailable', 'NATS rejected a write under the lease') : leaseLost();
+    throw isHeld()
+      ? new ColonnadeError('unavailable', 'NATS rejected a write under the lease')
+      : leaseLostError();
   };
   const renewIfDue = async () => {
     if (record === stored && performance.now() - renewedMs < RENEW_MS) return;
@@ -150,6 +152,6 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
   };
 }
 
-export function leaseLost(): ColonnadeError {
+export function leaseLostError(): ColonnadeError {
   return new ColonnadeError('unavailable', 'this hook-runner no longer leads');
 }

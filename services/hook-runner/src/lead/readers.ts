@@ -1,16 +1,16 @@
 import type { Bus } from '@colonnade/bus';
-import { hooksConsumer, touchesConsumer } from '@colonnade/contracts';
+import { affectedMinionsConsumer, hooksConsumer } from '@colonnade/contracts';
 import { TAKEOVER_MS } from './lease.ts';
 
 /** How often a waiting runner checks on the leader. */
-export const LOOK_EVERY_MS = 500;
-const MAX_POLLS = TAKEOVER_MS / LOOK_EVERY_MS;
+export const LEASE_POLL_MS = 500;
+const MAX_POLLS = TAKEOVER_MS / LEASE_POLL_MS;
 
 /**
  * `lately` means that no runner is consuming events right now, but it is too early to conclude that the last one is
  * gone.
  */
-export type Readers = 'now' | 'lately' | 'none';
+export type ReaderPresence = 'now' | 'lately' | 'none';
 
 /**
  * Detects runners that consume events without holding a lease: earlier releases, and runners with the history copy
@@ -21,9 +21,9 @@ export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
   let [sightings, misses] = [0, 0];
   return {
     /** @throws ColonnadeError if NATS does not respond and no reader has been seen yet */
-    async look(): Promise<Readers> {
+    async look(): Promise<ReaderPresence> {
       try {
-        const pulls = await Promise.all([hooksConsumer, touchesConsumer].map(bus.countPulls));
+        const pulls = await Promise.all([hooksConsumer, affectedMinionsConsumer].map(bus.countPulls));
         if (pulls.some((count) => count > 0)) {
           [sightings, misses] = [Math.min(sightings + 1, MAX_POLLS), 0];
           return 'now';

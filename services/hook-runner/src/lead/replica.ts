@@ -3,22 +3,22 @@ import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { zMasterId, zMinionId } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
-import { forEachAtOnce } from '../for-each.ts';
+import { forEachConcurrently } from '../for-each.ts';
 import { unpackPolicy } from '../generation/packed-policy.ts';
-import { policyFolders, removeFolders } from '../generation/policy-folders.ts';
-import { refreshFolder } from '../refresh-queue.ts';
+import { getPolicyFolders, removeFolders } from '../generation/policy-folders.ts';
+import { getRefreshFolder } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
-import { minionNamed } from '../store/touches.ts';
-import { DELETION_KEEP_S, readRows } from './copy.ts';
+import { parseMinionName } from '../store/touches.ts';
+import { readHistoryRows, TOMBSTONE_TTL_S } from './copy.ts';
 
 /** A replica that falls this far behind may have missed a tombstone. */
-const MAX_LAG_MS = (DELETION_KEEP_S - 15) * 1000;
+const MAX_LAG_MS = (TOMBSTONE_TTL_S - 15) * 1000;
 const FOLDER_CONCURRENCY = 8;
 
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'compatibility'>;
 
 /** A state folder that follows the leader's copy. */
-export type Replica = {
+export type HistoryReplica = {
   /** The last stream sequence that the replica has applied. */
   position(): number;
   /**
@@ -33,7 +33,7 @@ export type Replica = {
   forget(): void;
 };
 
-export function createReplica(bus: Bus, store: RunStore, config: Config): Replica {
+export function createHistoryReplica(bus: Bus, store: RunStore, config: Config): HistoryReplica {
   let state: { hasPolicies: boolean; afterSeq: number; currentMs: number | undefined } | undefined;
   const isCurrent = () => state?.currentMs !== undefined && performance.now() - state.currentMs < MAX_LAG_MS;
   return {
@@ -48,7 +48,7 @@ export function createReplica(bus: Bus, store: RunStore, config: Config): Replic
         state = { hasPolicies, afterSeq: 0, currentMs: undefined };
       }
       const requestedMs = performance.now();
-      const page = await readRows(bus, state.afterSeq);
+      const page = await readHistoryRows(bus, state.afterSeq);
       if (page === undefined) {
         state.currentMs = requestedMs;
         return false;
@@ -70,7 +70,7 @@ export function createReplica(bus: Bus, store: RunStore, config: Config): Replic
 async function clearStateFolder(store: RunStore, stateDir: string, isShared: boolean): Promise<void> {
   const isSuperseded = isShared || store.lineage.read().folder !== '';
   store.lineage.startReplica();
-  const folders = [refreshFolder(stateDir), ...(isSuperseded ? [path.join(stateDir, 'share')] : [])];
+  const folders = [getRefreshFolder(stateDir), ...(isSuperseded ? [path.join(stateDir, 'share')] : [])];
   for (const folder of folders) await rm(folder, { recursive: true, force: true });
 }
 
@@ -78,11 +78,11 @@ function writePolicies(
   { stateDir, compatibility }: Config,
   changed: ReadonlyMap<string, Uint8Array | undefined>,
 ): Promise<void> {
-  return forEachAtOnce([...changed], FOLDER_CONCURRENCY, async ([name, packed]) => {
-    const { master, id } = minionNamed(name);
+  return forEachConcurrently([...changed], FOLDER_CONCURRENCY, async ([name, packed]) => {
+    const { master, id } = parseMinionName(name);
     // The name comes from the stream, so make sure that it cannot escape `share`.
     if (!zMasterId.safeParse(master).success || !zMinionId.safeParse(id).success) return;
-    const folders = policyFolders(stateDir, master, id);
+    const folders = getPolicyFolders(stateDir, master, id);
     await (packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders, compatibility));
   });
 }

@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Bus } from '@colonnade/bus';
-import { untilAborted } from '@colonnade/service-kit';
+import { waitForAbort } from '@colonnade/service-kit';
 import { type NextRound, startJob } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from '../config.ts';
 import type { RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { claimLease, type HeldLease, readLease, type SeenLease, TAKEOVER_MS } from './lease.ts';
-import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
-import { createReplica, type Replica } from './replica.ts';
+import { claimLease, type HeldLease, type ObservedLease, readLease, TAKEOVER_MS } from './lease.ts';
+import { LEASE_POLL_MS, watchReaders } from './readers.ts';
+import { createHistoryReplica, type HistoryReplica } from './replica.ts';
 
 /** A longer gap between two polls means that this process stalled, and the leader may have stalled with it. */
 const MAX_POLL_GAP_MS = 4000;
@@ -17,7 +17,7 @@ const QUIET_POLLS = 5;
 /** A runner that is still reading events this long after the last renewal must be leading without the lease. */
 const UNLEASED_MS = TAKEOVER_MS + 10_000;
 
-export type StandbyParts = {
+export type StandbyDeps = {
   config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'compatibility'>;
   bus: Bus;
   store: RunStore;
@@ -28,7 +28,7 @@ export type StandbyParts = {
   onLook(canLead: boolean): void;
 };
 
-export type Claim = {
+export type LeaseClaim = {
   lease: HeldLease;
   folder: string;
   /** Whether the stream already has the policies. */
@@ -37,7 +37,7 @@ export type Claim = {
    * Set if the previous leader used a different state folder. The replica must still catch up to the point of the
    * claim.
    */
-  replica: (Replica & { hasPolicies: boolean }) | undefined;
+  replica: (HistoryReplica & { hasPolicies: boolean }) | undefined;
   /** Whether there was no lease before this claim. */
   isFirst: boolean;
 };
@@ -46,12 +46,12 @@ export type Claim = {
  * Follows the leader's copy until this runner has claimed the lease.
  * @returns undefined if `signal` is aborted first
  */
-export async function standBy(deps: StandbyParts, signal: AbortSignal): Promise<Claim | undefined> {
-  let claim: Claim | undefined;
+export async function waitForLease(deps: StandbyDeps, signal: AbortSignal): Promise<LeaseClaim | undefined> {
+  let claim: LeaseClaim | undefined;
   const poll = createPoll(deps);
   const claimed = new AbortController();
   const job = startJob({
-    everyMs: LOOK_EVERY_MS,
+    everyMs: LEASE_POLL_MS,
     when: () => claim === undefined,
     async run() {
       const result = await poll();
@@ -64,14 +64,14 @@ export async function standBy(deps: StandbyParts, signal: AbortSignal): Promise<
       deps.telemetry.leadFailed(error);
     },
   });
-  await untilAborted(AbortSignal.any([signal, claimed.signal]));
+  await waitForAbort(AbortSignal.any([signal, claimed.signal]));
   await job.stop();
   return claim;
 }
 
-function createPoll(deps: StandbyParts): () => Promise<Claim | NextRound> {
+function createPoll(deps: StandbyDeps): () => Promise<LeaseClaim | NextRound> {
   const { config, bus, store, telemetry, lock } = deps;
-  const replica = createReplica(bus, store, config);
+  const replica = createHistoryReplica(bus, store, config);
   const watch = createLeaseWatch(lock);
   const readers = watchReaders(bus);
   const isStandby = config.failover === 'standby';
@@ -100,7 +100,7 @@ function createPoll(deps: StandbyParts): () => Promise<Claim | NextRound> {
       observed.lock === lock ||
       observed.is_handed_over === true ||
       (observed.is_released && !watch.isAlive() && (isOwn || config.failover === undefined));
-    const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LOOK_EVERY_MS;
+    const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LEASE_POLL_MS;
     if (!canLead || !(isFree || isExpired)) {
       watch.endLook(0);
       readers.forget();
@@ -116,10 +116,10 @@ function createPoll(deps: StandbyParts): () => Promise<Claim | NextRound> {
 }
 
 async function claim(
-  { config, bus, store, lock }: StandbyParts,
-  observed: SeenLease | undefined,
-  followed: Replica | undefined,
-): Promise<Claim | undefined> {
+  { config, bus, store, lock }: StandbyDeps,
+  observed: ObservedLease | undefined,
+  followed: HistoryReplica | undefined,
+): Promise<LeaseClaim | undefined> {
   const lineage = store.lineage.read();
   const replica = observed && followed && { ...followed, hasPolicies: observed.has_policies };
   // A replica adopts the new folder name only once it has caught up, so a restart before then rebuilds it.
@@ -133,7 +133,7 @@ async function claim(
 
 /** Tracks what a runner has learned from polling the lease. */
 function createLeaseWatch(lock: string) {
-  let newest: SeenLease | undefined;
+  let newest: ObservedLease | undefined;
   let [silentMs, quietPolls, polledMs] = [0, 0, performance.now()];
   let [isAlive, isOutdated] = [false, false];
   return {
@@ -150,7 +150,7 @@ function createLeaseWatch(lock: string) {
     endLook(count: number): void {
       quietPolls = count;
     },
-    note(observed: SeenLease | undefined): SeenLease | undefined {
+    note(observed: ObservedLease | undefined): ObservedLease | undefined {
       if (observed === undefined || observed.seq === newest?.seq) return observed;
       isAlive ||= newest !== undefined && observed.lock !== lock && observed.seq > newest.seq;
       [newest, silentMs, polledMs, isOutdated] = [observed, 0, performance.now(), false];

@@ -2,15 +2,15 @@ import type { Bus } from '@colonnade/bus';
 import { HOOK_HISTORY_STREAM } from '@colonnade/contracts';
 import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { HookRunnerConfig } from '../config.ts';
-import { forEachAtOnce } from '../for-each.ts';
+import { forEachConcurrently } from '../for-each.ts';
 import { packPolicy } from '../generation/packed-policy.ts';
-import { listFolders, policyFolders, repairFolders } from '../generation/policy-folders.ts';
+import { getPolicyFolders, listMinionFolders, repairFolders } from '../generation/policy-folders.ts';
 import { queueRefresh } from '../refresh-queue.ts';
 import type { RunStore } from '../store/run-store.ts';
-import { nameOf } from '../store/touches.ts';
+import { formatMinionName } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { type Copy, serverLags, startCopy, trackChanges } from './copy.ts';
-import type { Claim } from './stand-by.ts';
+import { type HistoryCopy, staleReadError, startHistoryCopy, trackChanges } from './copy.ts';
+import type { LeaseClaim } from './stand-by.ts';
 
 const FOLDER_CONCURRENCY = 8;
 
@@ -26,13 +26,17 @@ type Deps = {
  * Prepares the state folder for leading under a claimed lease, and starts copying it.
  * @param stopWaiting aborts every wait for the copy
  */
-export async function takeOver(deps: Deps, claim: Claim, stopWaiting: AbortSignal): Promise<Copy> {
+export async function takeOver(
+  deps: Deps,
+  claim: LeaseClaim,
+  stopWaiting: AbortSignal,
+): Promise<HistoryCopy> {
   const { config, bus, store } = deps;
   const { lease, replica } = claim;
   const { maxBytes, messages } = await bus.readStreamEnds(HOOK_HISTORY_STREAM);
   if (replica !== undefined) {
     while (await replica.advance(replica.hasPolicies)) await lease.renewIfDue();
-    if (replica.position() < lease.claimSeq) throw serverLags();
+    if (replica.position() < lease.claimSeq) throw staleReadError();
     await requeueRefreshes(deps);
     store.lineage.promote(claim.folder);
   }
@@ -42,7 +46,7 @@ export async function takeOver(deps: Deps, claim: Claim, stopWaiting: AbortSigna
   await trackChanges({ ...deps, lease });
   const failoverMode = config.isFailoverOptional ? 'optional' : 'required';
   const failover = config.failover === undefined ? 'off' : failoverMode;
-  const copy = startCopy({ ...deps, lease }, { maxBytes, failover, stopWaiting });
+  const copy = startHistoryCopy({ ...deps, lease }, { maxBytes, failover, stopWaiting });
   store.attach(copy);
   return copy;
 }
@@ -51,20 +55,20 @@ export async function takeOver(deps: Deps, claim: Claim, stopWaiting: AbortSigna
  * Shares the active policies through the stream if failover is configured, and withdraws them otherwise. Standbys take
  * over only when the lease says that the stream has the policies.
  */
-export async function sharePolicies({ config, store, telemetry }: Deps, claim: Claim): Promise<void> {
+export async function sharePolicies({ config, store, telemetry }: Deps, claim: LeaseClaim): Promise<void> {
   if (claim.hasPolicies) return;
   const { shared } = store.generations;
   shared.restart();
   if (config.failover === undefined) return;
   let [tooLarge, unreadable] = [0, 0];
-  await forEachAtOnce(await listFolders(config.stateDir), FOLDER_CONCURRENCY, async (minion) => {
+  await forEachConcurrently(await listMinionFolders(config.stateDir), FOLDER_CONCURRENCY, async (minion) => {
     if (!shared.isOn()) return;
-    const folders = policyFolders(config.stateDir, minion.master, minion.id);
+    const folders = getPolicyFolders(config.stateDir, minion.master, minion.id);
     const packed = await repairFolders(folders)
       .then(() => packPolicy(folders.current))
       .catch((error) => {
         unreadable += 1;
-        telemetry.policiesNotRead(nameOf(minion), error);
+        telemetry.policiesNotRead(formatMinionName(minion), error);
         return undefined;
       });
     if (packed !== undefined) tooLarge += shared.accept([{ minion, packed }], 'unsynced').length;

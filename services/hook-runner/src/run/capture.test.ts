@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createCapture } from './capture.ts';
+import { createOutputCapture } from './capture.ts';
 
 /** Feeds `text` to a capture in chunks of `chunkBytes`, and returns what was kept. */
 function capture(text: string, limitBytes: number, chunkBytes: number) {
   const lines: string[] = [];
-  const stream = createCapture(limitBytes, (line) => lines.push(line));
+  const stream = createOutputCapture(limitBytes, (line) => lines.push(line));
   const bytes = Buffer.from(text);
   for (let offset = 0; offset < bytes.length; offset += chunkBytes)
     stream.write(bytes.subarray(offset, offset + chunkBytes));

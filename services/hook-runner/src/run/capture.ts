@@ -1,8 +1,8 @@
 import { StringDecoder } from 'node:string_decoder';
-import { quantity } from '@colonnade/contracts';
+import { formatQuantity } from '@colonnade/contracts';
 
 /** Captures one of a hook's output streams. It keeps the start and the end, and counts the bytes dropped in between. */
-export type Capture = {
+export type OutputCapture = {
   write(chunk: Buffer): void;
   /** Also flushes the last line, which may lack a newline. */
   end(): { text: string; droppedBytes: number };
@@ -18,7 +18,7 @@ const HEAD_SHARE = 1 / 4;
  * @param onLine called with each line, without its newline. Invalid UTF-8 becomes U+FFFD. Lines past the first quarter
  * are delivered when the stream ends, after a line that says how much was dropped.
  */
-export function createCapture(limitBytes: number, onLine: (line: string) => void): Capture {
+export function createOutputCapture(limitBytes: number, onLine: (line: string) => void): OutputCapture {
   let decoder = new StringDecoder('utf8');
   let text = '';
   let line = '';
@@ -43,7 +43,9 @@ export function createCapture(limitBytes: number, onLine: (line: string) => void
     end() {
       const { bytes, droppedBytes } = tail.end();
       if (droppedBytes > 0) {
-        append(`${line === '' ? '' : '\n'}[${quantity(droppedBytes, 'byte is', 'bytes are')} left out]\n`);
+        append(
+          `${line === '' ? '' : '\n'}[${formatQuantity(droppedBytes, 'byte is', 'bytes are')} left out]\n`,
+        );
         decoder = new StringDecoder('utf8');
       }
       append(decoder.write(bytes));

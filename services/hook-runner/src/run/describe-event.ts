@@ -38,7 +38,7 @@ const NOTES: Partial<Record<HookEventName, readonly string[]>> = {
 /**
  * Returns Markdown, without a heading, that describes when an event's hooks run, their variables and their timeouts.
  */
-export function describeEvent(name: HookEventName): string {
+export function describeHookEvent(name: HookEventName): string {
   const { when, parameters, timeouts } = HOOK_EVENTS[name];
   const rows = Object.entries(parameters).map(([variable, meaning]) => `| \`${variable}\` | ${meaning} |`);
   return [

@@ -1,7 +1,7 @@
 import { type EventName, matchesEvent, zEventPattern } from '@colonnade/contracts';
 
 /** The patterns in a hook's header. A hook without any runs for every event. */
-export type StatedEvents = { events?: readonly string[]; faults: readonly string[] };
+export type DeclaredEvents = { events?: readonly string[]; faults: readonly string[] };
 
 /** Only a comment counts, because a script may have a variable of this name. */
 const DIRECTIVE = /^\s*(?:#+|\/\/|--|;+)\s*HOOK_EVENTS\s*=(.*)$/u;
@@ -11,10 +11,10 @@ const MISSPELLED_DIRECTIVE = /^\s*(?:#+|\/\/|--|;+)\s*HOOKS?[_-]EVENTS?[\s:=]+[^
  * Reads every `HOOK_EVENTS` line. One mistake voids them all, because a hook that missed events would never get them.
  * @param folder the name of the hook's folder
  */
-export function readStatedEvents(
+export function readDeclaredEvents(
   head: { lines: string[]; laterLines: string[] },
   folder: string,
-): StatedEvents {
+): DeclaredEvents {
   const findLists = (lines: string[]) => lines.flatMap((line) => DIRECTIVE.exec(line)?.[1] ?? []);
   const ignore = (reason: string) => ({
     faults: [`HOOK_EVENTS is ignored, so the hook runs for every event: ${reason}`],
@@ -34,12 +34,12 @@ export function readStatedEvents(
     : ignore('write each event as SERVICE:TYPE, such as shop:order.* or *:paid');
 }
 
-export function wantsEvent({ events }: StatedEvents, name: EventName): boolean {
+export function wantsEvent({ events }: DeclaredEvents, name: EventName): boolean {
   return events?.some((pattern) => matchesEvent(pattern, name)) ?? true;
 }
 
 /** Selects the hooks that want the event with these variables. */
-export function selectHooks<Hook extends { stated: StatedEvents }>(
+export function selectHooks<Hook extends { stated: DeclaredEvents }>(
   hooks: readonly Hook[],
   { COLONNADE_EVENT_SERVICE: service, COLONNADE_EVENT_TYPE: type = '' }: Readonly<Record<string, string>>,
 ): Hook[] {

@@ -1,4 +1,4 @@
-import type { Timeouts } from './timeouts.ts';
+import type { HookTimeouts } from './timeouts.ts';
 
 export type HookEvent = {
   /** When the hooks run. This completes the sentence "These hooks run ...". */
@@ -6,14 +6,14 @@ export type HookEvent = {
   /** The environment variables that the hooks receive, with their descriptions. */
   parameters: Readonly<Record<string, string>>;
   /** The timeouts for hooks that do not set their own. */
-  timeouts: Timeouts;
+  timeouts: HookTimeouts;
   /** Whether a hook can prevent the action. */
   veto: boolean;
 };
 
 /** Hooks that run for each minion of a generation must be quick. */
-const PER_NODE_TIMEOUTS: Timeouts = { warnMs: 2000, killMs: 20_000 };
-const DEFAULT_TIMEOUTS: Timeouts = { warnMs: 30_000, killMs: 300_000 };
+const PER_NODE_TIMEOUTS: HookTimeouts = { warnMs: 2000, killMs: 20_000 };
+const DEFAULT_TIMEOUTS: HookTimeouts = { warnMs: 30_000, killMs: 300_000 };
 
 const NODE_VARS = {
   RUDDER_NODE_ID: "the minion's ID",

@@ -2,9 +2,9 @@ import { constants, type Stats } from 'node:fs';
 import { access, lstat, open, readdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { readStatedEvents, type StatedEvents } from './event-filter.ts';
+import { type DeclaredEvents, readDeclaredEvents } from './event-filter.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS } from './hook-events.ts';
-import { HEAD_BYTES, readStatedTimeouts, type StatedTimeouts, splitHead } from './timeouts.ts';
+import { type DeclaredTimeouts, HEAD_BYTES, readDeclaredTimeouts, splitHead } from './timeouts.ts';
 
 /**
  * Suffixes of files that editors, package managers and people leave next to hooks. This is Rudder's list, plus the
@@ -39,16 +39,16 @@ export function isRefreshHook(name: string): boolean {
 export type Hook = {
   name: string;
   file: string;
-  stated: StatedTimeouts & StatedEvents;
+  stated: DeclaredTimeouts & DeclaredEvents;
   /** Why the hook cannot be run. Such a hook counts as failed rather than missing. */
   fault: string | undefined;
   /** Set if other users could tamper with the hook. The hook still runs. */
   unsafe: string | undefined;
 };
 
-export type Ignored = { name: string; why: 'suffix' | 'not executable' | 'not a regular file' };
+export type IgnoredFile = { name: string; why: 'suffix' | 'not executable' | 'not a regular file' };
 
-type Listing = { hooks: readonly Hook[]; ignored: readonly Ignored[] };
+type Listing = { hooks: readonly Hook[]; ignored: readonly IgnoredFile[] };
 
 /**
  * Lists a folder's hooks in run order: the Salt refresh hook first, then the others in byte order of their names. A
@@ -64,7 +64,7 @@ export async function listHooks(folder: string, ignoredSuffixes: readonly string
       ...hooks.filter(({ name }) => isRefreshHook(name)),
       ...hooks.filter(({ name }) => !isRefreshHook(name)),
     ],
-    ignored: entries.filter((entry): entry is Ignored => 'why' in entry),
+    ignored: entries.filter((entry): entry is IgnoredFile => 'why' in entry),
   };
 }
 
@@ -80,7 +80,11 @@ async function readNames(folder: string): Promise<Buffer[]> {
   }
 }
 
-async function classify(folder: string, bytes: Buffer, suffixes: readonly string[]): Promise<Hook | Ignored> {
+async function classify(
+  folder: string,
+  bytes: Buffer,
+  suffixes: readonly string[],
+): Promise<Hook | IgnoredFile> {
   const name = bytes.toString('utf8');
   const rawPath = Buffer.concat([Buffer.from(`${folder}/`), bytes]);
   if (hasIgnoredSuffix(name, suffixes)) return { name, why: 'suffix' };
@@ -131,8 +135,8 @@ async function readHead(file: Buffer, folder: string): Promise<Hook['stated']> {
     await using handle = await open(file, 'r');
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);
     const head = buffer.subarray(0, bytesRead);
-    const timeouts = readStatedTimeouts(head);
-    const events = readStatedEvents(splitHead(head), path.basename(folder));
+    const timeouts = readDeclaredTimeouts(head);
+    const events = readDeclaredEvents(splitHead(head), path.basename(folder));
     return { ...timeouts, ...events, faults: [...timeouts.faults, ...events.faults] };
   } catch {
     return { faults: ['its timeouts cannot be read'] };

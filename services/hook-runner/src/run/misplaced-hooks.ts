@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
-import { closest } from '@colonnade/contracts/closest';
+import { findClosestName } from '@colonnade/contracts/closest';
 import { HOOK_EVENT_NAMES } from './hook-events.ts';
 import { hasIgnoredSuffix, listHooks } from './list-hooks.ts';
 
@@ -19,7 +19,7 @@ export async function findMisplacedHooks(
     // One word, such as `tls`, would match as an abbreviation.
     const isCandidate = /^[^.].*[-_]/u.test(folder) && !hasIgnoredSuffix(folder, ignoredSuffixes);
     if (!isCandidate || HOOK_EVENT_NAMES.some((event) => event === folder)) return [];
-    const meant = closest(folder, HOOK_EVENT_NAMES);
+    const meant = findClosestName(folder, HOOK_EVENT_NAMES);
     if (meant === undefined) return [];
     const { hooks } = await listHooks(path.join(hooksDir, folder), ignoredSuffixes).catch(() => ({
       hooks: [],

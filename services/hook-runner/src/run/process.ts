@@ -21,7 +21,7 @@ function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
  * Terminates a process group with TERM, followed by KILL for anything still running after the grace period. This is
  * safe because we haven't seen the hook exit, so its group ID cannot have been reused.
  */
-export async function endGroup(groupId: number, graceMs: number): Promise<void> {
+export async function terminateProcessGroup(groupId: number, graceMs: number): Promise<void> {
   if (!signalGroup(groupId, 'SIGTERM')) return;
   const pollOptions = { limitMs: graceMs + POLL_MS, pause: POLL_MS };
   if (!(await poll(pollOptions, () => !signalGroup(groupId, 0)))) signalGroup(groupId, 'SIGKILL');
@@ -30,10 +30,10 @@ export async function endGroup(groupId: number, graceMs: number): Promise<void> 
 /**
  * A process ID and its start time in kernel ticks. The start time tells it apart from a later process with the same ID.
  */
-export type ProcessMark = { pid: number; birth: string };
+export type ProcessIdentity = { pid: number; birth: string };
 
 /** Returns a process's start time, or undefined if it has exited, is a zombie, or the system is not Linux. */
-export function processBirth(pid: number): string | undefined {
+export function readProcessStartTime(pid: number): string | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The process name can contain spaces and parentheses, so read the fields after the last `)`.

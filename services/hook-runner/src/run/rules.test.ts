@@ -2,27 +2,30 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { buildEnvironment } from './environment.ts';
 import { DEFAULT_IGNORED_SUFFIXES, hasIgnoredSuffix } from './list-hooks.ts';
-import { judgeEnd } from './run-hook.ts';
+import { classifyExit } from './run-hook.ts';
 
 describe('exit codes', () => {
   test('maps every exit code to a status', () => {
     for (let code = 0; code <= 255; code++) {
       const expected = code === 0 ? 'ok' : code >= 32 && code <= 63 ? 'warning' : 'error';
-      assert.equal(judgeEnd({ code, signal: null }).status, expected, String(code));
+      assert.equal(classifyExit({ code, signal: null }).status, expected, String(code));
     }
   });
 
   test('the reason says when a code is reserved', () => {
-    assert.deepEqual(judgeEnd({ code: 64, signal: null }), {
+    assert.deepEqual(classifyExit({ code: 64, signal: null }), {
       status: 'error',
       reason: 'exit code 64, which is reserved',
     });
-    assert.equal(judgeEnd({ code: 63, signal: null }).reason, 'exit code 63');
+    assert.equal(classifyExit({ code: 63, signal: null }).reason, 'exit code 63');
   });
 
   for (const signal of ['SIGSEGV', 'SIGKILL', 'SIGTERM', 'SIGPIPE'] as const) {
     test(`${signal} is an error`, () => {
-      assert.deepEqual(judgeEnd({ code: null, signal }), { status: 'error', reason: `ended by ${signal}` });
+      assert.deepEqual(classifyExit({ code: null, signal }), {
+        status: 'error',
+        reason: `ended by ${signal}`,
+      });
     });
   }
 });

@@ -4,9 +4,9 @@ import { readFile } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import type { HookStatus } from '@colonnade/contracts';
-import { type Capture, createCapture } from './capture.ts';
-import { endGroup } from './process.ts';
-import type { Timeouts } from './timeouts.ts';
+import { createOutputCapture, type OutputCapture } from './capture.ts';
+import { terminateProcessGroup } from './process.ts';
+import type { HookTimeouts } from './timeouts.ts';
 
 /** How a process exited. Exactly one of the two fields is set. */
 type ProcessExit = { code: number | null; signal: NodeJS.Signals | null };
@@ -15,7 +15,7 @@ type ProcessExit = { code: number | null; signal: NodeJS.Signals | null };
  * Interprets a hook's exit: 0 is success, 1–31 is an error, and 32–63 is a warning. Codes 64–255 are reserved and count
  * as errors for now, as does a signal. An error stops the remaining hooks, but a warning does not.
  */
-export function judgeEnd({ code, signal }: ProcessExit): { status: HookStatus; reason: string } {
+export function classifyExit({ code, signal }: ProcessExit): { status: HookStatus; reason: string } {
   if (signal !== null) return { status: 'error', reason: `ended by ${signal}` };
   if (code === 0) return { status: 'ok', reason: 'exit code 0' };
   if (code === null) return { status: 'unknown', reason: 'ended without an exit code' };
@@ -30,7 +30,7 @@ type HookCommand = {
   folder: string;
   /** The complete environment. Nothing else is inherited. */
   env: Readonly<Record<string, string>>;
-  timeouts: Timeouts;
+  timeouts: HookTimeouts;
   /** The time between TERM and KILL. */
   graceMs: number;
   /** How many bytes to keep from each of stdout and stderr. */
@@ -44,7 +44,7 @@ type HookListener = {
   onSlow(warnMs: number): void;
 };
 
-export type HookEnd = {
+export type HookOutcome = {
   status: HookStatus;
   reason: string;
   code: number | undefined;
@@ -78,16 +78,16 @@ export async function runHook(
   command: HookCommand,
   listener: HookListener,
   signal?: AbortSignal,
-): Promise<HookEnd> {
+): Promise<HookOutcome> {
   const startedMs = performance.now();
-  const stdout = createCapture(command.captureBytes, (line) => listener.onLine('stdout', line));
-  const stderr = createCapture(command.captureBytes, (line) => listener.onLine('stderr', line));
+  const stdout = createOutputCapture(command.captureBytes, (line) => listener.onLine('stdout', line));
+  const stderr = createOutputCapture(command.captureBytes, (line) => listener.onLine('stderr', line));
   let slow = false;
   const onSlow = () => {
     slow = true;
     listener.onSlow(command.timeouts.warnMs);
   };
-  const finish = (outcome: ExitOutcome, end?: ProcessExit): HookEnd => {
+  const finish = (outcome: ExitOutcome, end?: ProcessExit): HookOutcome => {
     const [out, err] = [stdout.end(), stderr.end()];
     return {
       ...outcome,
@@ -110,7 +110,11 @@ export async function runHook(
 }
 
 /** @returns the running process, or the error that prevented it from starting */
-async function start(command: HookCommand, stdout: Capture, stderr: Capture): Promise<HookProcess | Error> {
+async function start(
+  command: HookCommand,
+  stdout: OutputCapture,
+  stderr: OutputCapture,
+): Promise<HookProcess | Error> {
   try {
     const child = spawn(command.file, [], {
       cwd: command.folder,
@@ -159,7 +163,7 @@ async function reportStart(
   try {
     listener.onStart(pid);
   } catch (error) {
-    await endGroup(pid, graceMs);
+    await terminateProcessGroup(pid, graceMs);
     await drain(child);
     throw error;
   }
@@ -189,8 +193,8 @@ async function supervise(
   clearTimeout(warnTimer);
   clearTimeout(killTimer);
   signal?.removeEventListener('abort', stop);
-  if (!('status' in first)) return { why: judgeEnd(first), end: first };
-  await endGroup(child.pid as number, graceMs);
+  if (!('status' in first)) return { why: classifyExit(first), end: first };
+  await terminateProcessGroup(child.pid as number, graceMs);
   const end = await raceTimeout(exited, GIVE_UP_MS);
   if (end !== undefined) return { why: first, end };
   return { why: { ...first, reason: `${first.reason}, and is still running` }, end };

@@ -1,12 +1,12 @@
 import { type ColonnadeError, type HookStatus, toColonnadeError } from '@colonnade/contracts';
-import { currentTrace, inSpan } from '@colonnade/service-kit/spans';
+import { getCurrentTrace, withSpan } from '@colonnade/service-kit/spans';
 import { buildEnvironment } from './environment.ts';
 import { selectHooks } from './event-filter.ts';
-import { type Hook, type Ignored, isRefreshHook, listHooks } from './list-hooks.ts';
-import { type HookEnd, runHook } from './run-hook.ts';
-import type { Timeouts } from './timeouts.ts';
+import { type Hook, type IgnoredFile, isRefreshHook, listHooks } from './list-hooks.ts';
+import { type HookOutcome, runHook } from './run-hook.ts';
+import type { HookTimeouts } from './timeouts.ts';
 
-export type HookResult = { hook: string } & HookEnd;
+export type HookResult = { hook: string } & HookOutcome;
 
 /** The outcome of running an event's hooks. `warning` means that all of them ran, but at least one warned. */
 export type RunResult = {
@@ -29,8 +29,8 @@ export type RunLedger = {
   ended(result: HookResult): void;
 };
 
-export type RunWatch = {
-  onIgnored(ignored: readonly Ignored[]): void;
+export type RunListener = {
+  onIgnored(ignored: readonly IgnoredFile[]): void;
   onHeadFault(hook: string, problem: string): void;
   onUnsafe(hook: string, reason: string): void;
   onLine(hook: string, stream: 'stdout' | 'stderr', line: string): void;
@@ -39,15 +39,15 @@ export type RunWatch = {
 };
 
 /** A reserved place for one hook. Disposing of it frees the place. */
-export type HookPlace = Disposable & {
+export type HookSlot = Disposable & {
   /** Set if the place is on a standby. Returns undefined if the hook certainly did not start there. */
-  runElsewhere?(variables: Record<string, string>): Promise<HookEnd | undefined>;
+  runElsewhere?(variables: Record<string, string>): Promise<HookOutcome | undefined>;
 };
 
 export type RunOptions = {
   folder: string;
   /** The timeouts for hooks that do not set their own. */
-  timeouts: Timeouts;
+  timeouts: HookTimeouts;
   parameters: Readonly<Record<string, string>>;
   /** The runner's own environment. Only a few of its variables are passed to hooks. */
   ownEnv: Readonly<Record<string, string | undefined>>;
@@ -60,7 +60,7 @@ export type RunOptions = {
   /** Whether to rerun hooks that failed in an earlier attempt. */
   isRetry: boolean;
   /** Chooses where each hook runs. Without it, they all run here. */
-  place?: ((hook: Hook) => Promise<HookPlace>) | undefined;
+  place?: ((hook: Hook) => Promise<HookSlot>) | undefined;
 };
 
 /** Describes a failed run by naming the hook and how it exited, without its output. */
@@ -75,9 +75,9 @@ function summarizeFailure(result: RunResult): string {
  * Describes a failed run, with the end of the hook's output or just its last line. The output may contain anything,
  * including secrets.
  */
-export function explainFailure(result: RunResult, only?: 'last line'): string {
+export function describeRunFailure(result: RunResult, only?: 'last line'): string {
   const failed = findFailedHook(result);
-  const tail = failed === undefined ? '' : outputTailOf(failed, SAID_CHARACTERS);
+  const tail = failed === undefined ? '' : getOutputTail(failed, OUTPUT_TAIL_CHARS);
   const output = only ? tail.slice(tail.lastIndexOf('\n') + 1) : tail;
   return output === '' ? summarizeFailure(result) : `${summarizeFailure(result)}: ${output}`;
 }
@@ -87,11 +87,11 @@ function findFailedHook({ results }: RunResult): HookResult | undefined {
 }
 
 /** How many characters of a hook's output are shown next to its result in lists. */
-export const SAID_CHARACTERS = 300;
+export const OUTPUT_TAIL_CHARS = 300;
 
 /** Returns the end of a hook's stderr, or of its stdout if stderr is empty. */
-export function outputTailOf(
-  { stdout, stderr }: Pick<HookEnd, 'stdout' | 'stderr'>,
+export function getOutputTail(
+  { stdout, stderr }: Pick<HookOutcome, 'stdout' | 'stderr'>,
   characters: number,
 ): string {
   return (stderr.trim() || stdout.trim()).slice(-characters).toWellFormed();
@@ -104,7 +104,7 @@ export function outputTailOf(
  */
 export async function runHooks(
   options: RunOptions,
-  listener: RunWatch,
+  listener: RunListener,
   ledger: RunLedger,
   signal?: AbortSignal,
 ): Promise<RunResult> {
@@ -145,7 +145,7 @@ async function runOrReuseResult(
   hook: Hook,
   env: Readonly<Record<string, string>>,
   options: RunOptions,
-  listener: RunWatch,
+  listener: RunListener,
   ledger: RunLedger,
   signal: AbortSignal | undefined,
 ): Promise<HookResult> {
@@ -160,7 +160,7 @@ async function runOrReuseResult(
   const outcome =
     previous === 'begun'
       ? unknownOutcome()
-      : await inSpan(
+      : await withSpan(
           `hook ${name}`,
           {},
           () => run(hook, env, options, listener, ledger, signal),
@@ -176,15 +176,15 @@ async function run(
   hook: Hook,
   env: Readonly<Record<string, string>>,
   options: RunOptions,
-  listener: RunWatch,
+  listener: RunListener,
   ledger: RunLedger,
   signal: AbortSignal | undefined,
-): Promise<HookEnd> {
+): Promise<HookOutcome> {
   const { name, file, stated, fault } = hook;
-  if (fault !== undefined) return notStarted('error', fault);
+  if (fault !== undefined) return buildEmptyOutcome('error', fault);
   for (const headerProblem of stated.faults) listener.onHeadFault(name, headerProblem);
   if (hook.unsafe !== undefined) listener.onUnsafe(name, hook.unsafe);
-  const timeouts = timeoutsOf(hook, options.timeouts);
+  const timeouts = resolveTimeouts(hook, options.timeouts);
   const { folder, graceMs, captureBytes } = options;
   using slot = await options.place?.(hook);
   await ledger.begun(name);
@@ -204,21 +204,21 @@ async function run(
   );
 }
 
-export function timeoutsOf({ stated }: Hook, defaults: Timeouts): Timeouts {
+export function resolveTimeouts({ stated }: Hook, defaults: HookTimeouts): HookTimeouts {
   return { warnMs: stated.warnMs ?? defaults.warnMs, killMs: stated.killMs ?? defaults.killMs };
 }
 
 function getTraceVariables(): Record<string, string> {
   return Object.fromEntries(
-    Object.entries(currentTrace() ?? {}).map(([name, value]) => [name.toUpperCase(), value]),
+    Object.entries(getCurrentTrace() ?? {}).map(([name, value]) => [name.toUpperCase(), value]),
   );
 }
 
-function unknownOutcome(): HookEnd {
-  return notStarted('unknown', 'hook-runner stopped while the hook was running; it was not run again');
+function unknownOutcome(): HookOutcome {
+  return buildEmptyOutcome('unknown', 'hook-runner stopped while the hook was running; it was not run again');
 }
 
-export function notStarted(status: HookStatus, reason: string): HookEnd {
+export function buildEmptyOutcome(status: HookStatus, reason: string): HookOutcome {
   const emptyFields = { code: undefined, signal: undefined, durationMs: 0, slow: false };
   return { status, reason, ...emptyFields, stdout: '', stderr: '', droppedBytes: 0 };
 }

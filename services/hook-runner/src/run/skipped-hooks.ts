@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import path from 'node:path';
-import { type Ignored, isBrokenLink } from './list-hooks.ts';
+import { type IgnoredFile, isBrokenLink } from './list-hooks.ts';
 
 const PROGRAM_SIGNATURES = ['#!', '\x7fELF'];
 
@@ -8,7 +8,7 @@ const PROGRAM_SIGNATURES = ['#!', '\x7fELF'];
  * Picks the ignored entries that were probably meant to run: programs without their execute bit, and links to nothing.
  * Notes, data and the empty file that turns off a built-in hook are left out.
  */
-export async function findSkippedHooks(folder: string, ignored: readonly Ignored[]): Promise<string[]> {
+export async function findSkippedHooks(folder: string, ignored: readonly IgnoredFile[]): Promise<string[]> {
   const skipped = await Promise.all(
     ignored.map(async ({ name, why }) => {
       if (why === 'suffix' || name.startsWith('.')) return [];

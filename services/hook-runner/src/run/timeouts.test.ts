@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HEAD_BYTES, readStatedTimeouts, type StatedTimeouts } from './timeouts.ts';
+import { type DeclaredTimeouts, HEAD_BYTES, readDeclaredTimeouts } from './timeouts.ts';
 
-const read = (text: string) => readStatedTimeouts(Buffer.from(text).subarray(0, HEAD_BYTES));
-const none: StatedTimeouts = { faults: [] };
+const read = (text: string) => readDeclaredTimeouts(Buffer.from(text).subarray(0, HEAD_BYTES));
+const none: DeclaredTimeouts = { faults: [] };
 /** Returns a comment line of `length` characters, including the newline. */
 const filler = (length: number, character = 'x') => `# ${character.repeat(length - 3)}\n`;
 
-const heads: readonly (readonly [string, string, StatedTimeouts])[] = [
+const heads: readonly (readonly [string, string, DeclaredTimeouts])[] = [
   ['nothing', '#!/bin/sh\nexit 0\n', none],
   ['an empty file', '', none],
   [

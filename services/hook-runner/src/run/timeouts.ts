@@ -29,10 +29,10 @@ export function parseDuration(text: string): number | undefined {
 }
 
 /** How long a hook can run before a warning is logged, and before it is killed. */
-export type Timeouts = { warnMs: number; killMs: number };
+export type HookTimeouts = { warnMs: number; killMs: number };
 
 /** The timeouts set in a hook's header. An invalid directive is ignored and reported in `faults`. */
-export type StatedTimeouts = Partial<Timeouts> & { faults: readonly string[] };
+export type DeclaredTimeouts = Partial<HookTimeouts> & { faults: readonly string[] };
 
 const LINE_END = /\r\n|\n|\r/u;
 /** Directives must appear in the first 1000 characters. */
@@ -45,7 +45,7 @@ export const HEAD_BYTES = HEAD_CHARACTERS * 4 + 1;
  * a line is matched, so any comment syntax can precede a directive, and CRLF line endings work. The first valid line
  * wins. A line that extends past the limit is ignored.
  */
-export function readStatedTimeouts(head: Uint8Array): StatedTimeouts {
+export function readDeclaredTimeouts(head: Uint8Array): DeclaredTimeouts {
   const { lines } = splitHead(head);
   const problems: string[] = [];
   const warnMs = findDirective('HOOK_WARN_TIMEOUT', lines, problems);

@@ -5,7 +5,7 @@ import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { createTelemetry } from '../telemetry.ts';
 import { acceptHook } from './assigned-hook.ts';
-import type { Message } from './messages.ts';
+import type { RunnerMessage } from './messages.ts';
 
 const dir = await tempDir('assigned');
 after(() => dir[Symbol.asyncDispose]());
@@ -24,11 +24,11 @@ const deps = {
   env: { HOME: '/own' },
 };
 const job = 'j';
-const START: Message = { kind: 'start', job, variables: { COLONNADE_EVENT_ID: '7', HOME: '/sent' } };
+const START: RunnerMessage = { kind: 'start', job, variables: { COLONNADE_EVENT_ID: '7', HOME: '/sent' } };
 
 /** Returns the standby's answers to these messages, and to one more question after the hook has ended. */
-async function collectReplies(...messages: Message[]): Promise<string[]> {
-  const replies: Message[] = [];
+async function collectReplies(...messages: RunnerMessage[]): Promise<string[]> {
+  const replies: RunnerMessage[] = [];
   const assigned = acceptHook(deps, { job, run: 'r', hook }, (reply) => replies.push(reply));
   for (const message of messages) assigned.receive(message);
   await assigned.finish();

@@ -1,13 +1,13 @@
 import path from 'node:path';
 import type { HookRunnerConfig } from '../config.ts';
-import { HOLD_MS, LAST_GRACE_MS } from '../lead/lease.ts';
+import { LEASE_HOLD_MS, LEASE_LOST_GRACE_MS } from '../lead/lease.ts';
 import { buildEnvironment } from '../run/environment.ts';
 import { HOOK_EVENTS } from '../run/hook-events.ts';
 import type { Hook } from '../run/list-hooks.ts';
-import { type HookEnd, runHook } from '../run/run-hook.ts';
-import { notStarted, timeoutsOf } from '../run/run-hooks.ts';
+import { type HookOutcome, runHook } from '../run/run-hook.ts';
+import { buildEmptyOutcome, resolveTimeouts } from '../run/run-hooks.ts';
 import type { Telemetry } from '../telemetry.ts';
-import type { Message } from './messages.ts';
+import type { RunnerMessage } from './messages.ts';
 
 export const SHARED_EVENT = 'external-event';
 /** The only variables that a message may set, so that it cannot change PATH, for example. */
@@ -15,7 +15,7 @@ const ALLOWED_VARIABLES = [...Object.keys(HOOK_EVENTS[SHARED_EVENT].parameters),
 /** The history shows only the end of a hook's output. The standby logs all of it. */
 const MAX_REPORTED_CHARS = 8192;
 
-export type AssignedParts = {
+export type AssignedHookDeps = {
   config: Pick<HookRunnerConfig, 'allowedEnv' | 'graceMs' | 'outputBytes'>;
   telemetry: Telemetry;
   env: Readonly<Record<string, string | undefined>>;
@@ -23,7 +23,7 @@ export type AssignedParts = {
 
 /** A standby's side of one hook that the leader has reserved. */
 export type AssignedHook = {
-  receive(message: Message): void;
+  receive(message: RunnerMessage): void;
   /** Terminates the hook, or declines it if it has not started. */
   stop(): void;
   /** Resolves once the hook is not running, and the leader has released it or gone silent. */
@@ -33,16 +33,16 @@ export type AssignedHook = {
 };
 
 export function acceptHook(
-  deps: AssignedParts,
+  deps: AssignedHookDeps,
   { job, run, hook }: { job: string; run: string; hook: Hook },
-  send: (message: Message) => void,
+  send: (message: RunnerMessage) => void,
 ): AssignedHook {
   const reservedMs = performance.now();
   const stopping = new AbortController();
   const closed = Promise.withResolvers<void>();
-  let state: Message = { kind: 'reserved', job };
+  let state: RunnerMessage = { kind: 'reserved', job };
   let running = Promise.resolve();
-  const report = (next: Message): void => {
+  const report = (next: RunnerMessage): void => {
     state = next;
     send(state);
   };
@@ -55,13 +55,13 @@ export function acceptHook(
     clearTimeout(silenceTimer);
     closed.resolve(running);
   };
-  const silenceTimer = setTimeout(close, HOLD_MS).unref();
+  const silenceTimer = setTimeout(close, LEASE_HOLD_MS).unref();
   const start = (variables: Record<string, string>): void => {
     state = { kind: 'running', job };
     running = execute(deps, run, hook, variables, stopping.signal)
       .catch((error: unknown) => {
         deps.telemetry.sharingFailed(error);
-        return notStarted('error', 'could not be started on a standby');
+        return buildEmptyOutcome('error', 'could not be started on a standby');
       })
       .then((end) => report({ kind: 'ended', job, end }));
   };
@@ -71,7 +71,7 @@ export function acceptHook(
       if (message.kind === 'release') return close();
       silenceTimer.refresh();
       // A frozen standby may read a start after the leader has moved on, and before its own timer fires.
-      const canStart = state.kind === 'reserved' && performance.now() - reservedMs < HOLD_MS;
+      const canStart = state.kind === 'reserved' && performance.now() - reservedMs < LEASE_HOLD_MS;
       if (message.kind === 'start' && canStart) return start(message.variables);
       // If the leader asks about a hook that is only reserved, its start was lost.
       if (message.kind === 'stop' || state.kind === 'reserved') return stop();
@@ -87,12 +87,12 @@ export function acceptHook(
 }
 
 async function execute(
-  { config, telemetry, env }: AssignedParts,
+  { config, telemetry, env }: AssignedHookDeps,
   run: string,
   hook: Hook,
   variables: Record<string, string>,
   signal: AbortSignal,
-): Promise<HookEnd> {
+): Promise<HookOutcome> {
   using listener = telemetry.watchOf(SHARED_EVENT, run);
   if (hook.unsafe !== undefined) listener.onUnsafe(hook.name, hook.unsafe);
   const allowed = Object.entries(variables).filter(([name]) => ALLOWED_VARIABLES.includes(name));
@@ -100,9 +100,9 @@ async function execute(
     file: hook.file,
     folder: path.dirname(hook.file),
     env: buildEnvironment(Object.fromEntries(allowed), env, config.allowedEnv),
-    timeouts: timeoutsOf(hook, HOOK_EVENTS[SHARED_EVENT].timeouts),
+    timeouts: resolveTimeouts(hook, HOOK_EVENTS[SHARED_EVENT].timeouts),
     // The hook must be gone before a leader that has lost touch starts its subject's next one.
-    graceMs: Math.min(config.graceMs, LAST_GRACE_MS),
+    graceMs: Math.min(config.graceMs, LEASE_LOST_GRACE_MS),
     captureBytes: config.outputBytes,
   };
   const outcome = await runHook(

@@ -6,18 +6,18 @@ import type { Bus } from '@colonnade/bus';
 import type { HookRunnerConfig } from '../config.ts';
 import { readLease } from '../lead/lease.ts';
 import { type Hook, listHooks } from '../run/list-hooks.ts';
-import { type AssignedHook, type AssignedParts, acceptHook, SHARED_EVENT } from './assigned-hook.ts';
-import { createDigests, type DigestOf } from './digests.ts';
+import { type AssignedHook, type AssignedHookDeps, acceptHook, SHARED_EVENT } from './assigned-hook.ts';
+import { createHookDigestReader, type HookDigestReader } from './digests.ts';
 import { followTerm } from './follow-term.ts';
-import { type Mailbox, type Message, openMailbox } from './messages.ts';
+import { type Mailbox, openMailbox, type RunnerMessage } from './messages.ts';
 
 /** Disposing of it waits for the running hooks. */
-export type Assistant = AsyncDisposable & {
+export type StandbyWorker = AsyncDisposable & {
   /** Looks up the leader, and offers it this runner's slots. */
   offer(): Promise<void>;
 };
 
-type Deps = AssignedParts & {
+type Deps = AssignedHookDeps & {
   config: HookRunnerConfig;
   bus: Bus;
   /** Whether this runner takes new hooks from the leader. */
@@ -25,13 +25,13 @@ type Deps = AssignedParts & {
   /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
 };
-type ReserveMessage = Extract<Message, { kind: 'reserve' }>;
+type ReserveMessage = Extract<RunnerMessage, { kind: 'reserve' }>;
 
 /** Runs hooks for whichever other runner leads, and terminates them when its term ends. */
-export function openAssistant(deps: Deps): Assistant {
+export function openStandbyWorker(deps: Deps): StandbyWorker {
   const { config, bus, telemetry } = deps;
   const assigned = new Map<string, AssignedHook>();
-  const readDigest = createDigests(telemetry.sharingFailed);
+  const readDigest = createHookDigestReader(telemetry.sharingFailed);
   const stopAll = (): void => {
     for (const assignedHook of assigned.values()) assignedHook.stop();
   };
@@ -45,7 +45,7 @@ export function openAssistant(deps: Deps): Assistant {
     await assignedHook.closed;
     assigned.delete(job);
   };
-  const receive = (from: string, message: Message): void => {
+  const receive = (from: string, message: RunnerMessage): void => {
     if (message.kind === 'reserve') reserve(from, message).catch(telemetry.sharingFailed);
     else if (message.kind !== 'offer') assigned.get(message.job)?.receive(message);
   };
@@ -75,7 +75,7 @@ export function openAssistant(deps: Deps): Assistant {
 
 async function findIdenticalHook(
   { config, telemetry }: Deps,
-  readDigest: DigestOf,
+  readDigest: HookDigestReader,
   request: ReserveMessage,
 ): Promise<Hook | undefined> {
   const { hooks } = await listHooks(path.join(config.hooksDir, SHARED_EVENT), config.ignoredSuffixes);

@@ -2,21 +2,21 @@ import type { Bus } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
 import type { Hook } from '../run/list-hooks.ts';
-import type { HookPlace } from '../run/run-hooks.ts';
+import type { HookSlot } from '../run/run-hooks.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { createDigests } from './digests.ts';
+import { createHookDigestReader } from './digests.ts';
 import { openMailbox } from './messages.ts';
 import { createRemoteHook, type RemoteHook } from './remote-hook.ts';
-import { createSlots, type Slot, type Standby } from './slots.ts';
+import { createSlotPool, type RunnerSlot, type Standby } from './slots.ts';
 
-export type Dispatcher = Disposable & {
+export type HookDispatcher = Disposable & {
   /** Returns how many hooks all runners together can run at once. */
   capacity(): number;
   /**
    * Reserves a place for a hook, on the leader if no standby accepts it.
    * @throws ColonnadeError `unavailable` if the leader is stopping
    */
-  place(run: string, hook: Hook): Promise<HookPlace>;
+  place(run: string, hook: Hook): Promise<HookSlot>;
 };
 
 type Deps = { config: Pick<HookRunnerConfig, 'concurrency'>; bus: Bus; telemetry: Telemetry };
@@ -26,15 +26,18 @@ export function openDispatcher(
   deps: Deps,
   term: string,
   stop: { taking: AbortSignal; hooks: AbortSignal },
-): Dispatcher {
-  const slots = createSlots(deps.config.concurrency, deps.telemetry);
-  const readDigest = createDigests(deps.telemetry.sharingFailed);
+): HookDispatcher {
+  const slots = createSlotPool(deps.config.concurrency, deps.telemetry);
+  const readDigest = createHookDigestReader(deps.telemetry.sharingFailed);
   const remotes = new Map<string, RemoteHook>();
   const mailbox = openMailbox(deps, term, (from, message) => {
     if (message.kind === 'offer') slots.noteOffer(from, message);
     else remotes.get(message.job)?.receive(message);
   });
-  const openRemote = ({ address, host }: Standby, slot: Slot): HookPlace & Pick<RemoteHook, 'reserve'> => {
+  const openRemote = (
+    { address, host }: Standby,
+    slot: RunnerSlot,
+  ): HookSlot & Pick<RemoteHook, 'reserve'> => {
     const remote = createRemoteHook(host, (message) => mailbox.send(address, message));
     remotes.set(remote.job, remote);
     return {
@@ -47,7 +50,7 @@ export function openDispatcher(
       },
     };
   };
-  const reserveSlot: Dispatcher['place'] = async (run, hook) => {
+  const reserveSlot: HookDispatcher['place'] = async (run, hook) => {
     const digest = await readDigest(hook.file);
     const slot = await slots.take(digest === undefined ? undefined : hook.name);
     if (stop.taking.aborted) {

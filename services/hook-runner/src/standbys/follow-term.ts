@@ -1,7 +1,7 @@
-import { HOLD_MS, type SeenLease } from '../lead/lease.ts';
+import { LEASE_HOLD_MS, type ObservedLease } from '../lead/lease.ts';
 
 export type TermWatch = Disposable & {
-  note(lease: SeenLease | undefined): void;
+  note(lease: ObservedLease | undefined): void;
   /** Returns the leader's term, unless its lease may have run out. */
   current(): string | undefined;
 };
@@ -9,8 +9,8 @@ export type TermWatch = Disposable & {
 /** Follows the lease, and calls `onEnd` when the leader changes or stops renewing it. */
 export function followTerm(onEnd: () => void): TermWatch {
   let newest: { term: string; seq: number; atMs: number } | undefined;
-  const expiry = setTimeout(onEnd, HOLD_MS);
-  const current = () => (newest && performance.now() - newest.atMs < HOLD_MS ? newest.term : undefined);
+  const expiry = setTimeout(onEnd, LEASE_HOLD_MS);
+  const current = () => (newest && performance.now() - newest.atMs < LEASE_HOLD_MS ? newest.term : undefined);
   return {
     current,
     note(lease) {

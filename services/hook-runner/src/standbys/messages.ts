@@ -32,13 +32,13 @@ const zRunnerMessage = z.discriminatedUnion('kind', [
 ]);
 const zEnvelope = z.object({ from: zAddress, message: zRunnerMessage });
 
-export type Message = z.infer<typeof zRunnerMessage>;
-export type Mailbox = Disposable & { send(to: string, message: Message): void; isRefused(): boolean };
+export type RunnerMessage = z.infer<typeof zRunnerMessage>;
+export type Mailbox = Disposable & { send(to: string, message: RunnerMessage): void; isRefused(): boolean };
 
 export function openMailbox(
   { bus, telemetry }: { bus: Pick<Bus, 'openRunnerChannel'>; telemetry: Pick<Telemetry, 'sharingFailed'> },
   address: string,
-  receive: (from: string, message: Message) => void,
+  receive: (from: string, message: RunnerMessage) => void,
 ): Mailbox {
   const channel = bus.openRunnerChannel(address, (text) => {
     try {

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { addAbortListener } from 'node:events';
 import { startJob } from '@colonnade/service-kit/jobs';
-import { LAST_GRACE_MS, TAKEOVER_MS } from '../lead/lease.ts';
-import type { HookEnd } from '../run/run-hook.ts';
-import { notStarted } from '../run/run-hooks.ts';
-import type { Message } from './messages.ts';
+import { LEASE_LOST_GRACE_MS, TAKEOVER_MS } from '../lead/lease.ts';
+import type { HookOutcome } from '../run/run-hook.ts';
+import { buildEmptyOutcome } from '../run/run-hooks.ts';
+import type { RunnerMessage } from './messages.ts';
 
 const RESERVE_TIMEOUT_MS = 5000;
 const POLL_MS = 1000;
@@ -12,21 +12,21 @@ const POLL_MS = 1000;
 /** The leader's side of one hook on a standby. */
 export type RemoteHook = {
   job: string;
-  receive(message: Message): void;
+  receive(message: RunnerMessage): void;
   reserve(hook: { run: string; hook: string; digest: string }): Promise<boolean>;
   /** @returns undefined if the standby certainly did not start the hook */
-  start(variables: Record<string, string>, signal: AbortSignal): Promise<HookEnd | undefined>;
+  start(variables: Record<string, string>, signal: AbortSignal): Promise<HookOutcome | undefined>;
 };
 
-export function createRemoteHook(host: string, send: (message: Message) => void): RemoteHook {
+export function createRemoteHook(host: string, send: (message: RunnerMessage) => void): RemoteHook {
   const job = randomUUID();
   const reserved = Promise.withResolvers<boolean>();
-  const ended = Promise.withResolvers<HookEnd | undefined>();
+  const ended = Promise.withResolvers<HookOutcome | undefined>();
   /** Counts requests instead of seconds, so that a leader that stalls doesn't blame the standby. */
   let unanswered = 0;
   const giveUp = (): void =>
     ended.resolve(
-      notStarted('unknown', `the standby on ${host} stopped responding; the hook was not run again`),
+      buildEmptyOutcome('unknown', `the standby on ${host} stopped responding; the hook was not run again`),
     );
   const poll = (): undefined => {
     unanswered += 1;
@@ -55,7 +55,7 @@ export function createRemoteHook(host: string, send: (message: Message) => void)
       );
       using _stopping = addAbortListener(signal, () => {
         send({ kind: 'stop', job });
-        timers.use(setTimeout(giveUp, LAST_GRACE_MS + POLL_MS));
+        timers.use(setTimeout(giveUp, LEASE_LOST_GRACE_MS + POLL_MS));
       });
       return await ended.promise;
     },

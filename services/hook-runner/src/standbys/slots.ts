@@ -14,20 +14,20 @@ export type Standby = Load & {
   declinedMs: Map<string, number>;
 };
 /** Without a standby, the slot is the leader's own. Disposing of it frees it. */
-export type Slot = Disposable & { standby: Standby | undefined };
+export type RunnerSlot = Disposable & { standby: Standby | undefined };
 
-export type Slots = {
+export type SlotPool = {
   noteOffer(address: string, offer: { host: string; slots: number }): void;
   total(): number;
   /**
    * Waits for a slot on the least busy runner. A standby wins a tie, because the leader has other work.
    * @param hook undefined if only the leader may run it
    */
-  take(hook: string | undefined): Promise<Slot>;
+  take(hook: string | undefined): Promise<RunnerSlot>;
 };
 
 /** Counts the hooks on each runner. Only the leader hands them out, so it doesn't have to ask who is busy. */
-export function createSlots(ownSlots: number, telemetry: Pick<Telemetry, 'standbyOffers'>): Slots {
+export function createSlotPool(ownSlots: number, telemetry: Pick<Telemetry, 'standbyOffers'>): SlotPool {
   const leaderLoad: Load = { slots: ownSlots, used: 0 };
   const standbys = new Map<string, Standby>();
   let change = Promise.withResolvers<void>();
@@ -41,7 +41,7 @@ export function createSlots(ownSlots: number, telemetry: Pick<Telemetry, 'standb
       if (used === 0 && !isWithin(OFFER_TTL_MS, offeredMs)) standbys.delete(address);
     return [...standbys.values()].filter(({ offeredMs }) => isWithin(OFFER_TTL_MS, offeredMs));
   };
-  const tryAcquire = (hook: string | undefined): Slot | undefined => {
+  const tryAcquire = (hook: string | undefined): RunnerSlot | undefined => {
     const candidates = listOfferingStandbys().filter(
       ({ declinedMs }) => hook && !isWithin(DECLINE_COOLDOWN_MS, declinedMs.get(hook)),
     );

@@ -21,7 +21,7 @@ export type Durability = 'synced' | 'unsynced';
  * Runs a transaction that only the leader may commit.
  * @throws ColonnadeError `conflict` if another runner is now the leader
  */
-export type Write = (work: () => void, durability?: Durability) => void;
+export type FencedWrite = (work: () => void, durability?: Durability) => void;
 
 /**
  * Opens or creates the database (mode 0600), and migrates it to the current schema.

@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS, type TraceContext } from '@colonnade/contracts';
-import type { Database, Write } from './database.ts';
-import { IS_DUE } from './touches.ts';
+import type { Database, FencedWrite } from './database.ts';
+import { IS_DUE_SQL } from './touches.ts';
 
 export type FailedEvent = {
   run: string;
@@ -52,7 +52,7 @@ const MAX_WAITING = 10_000;
 /** The `due_ms` of an abandoned event. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 
-export function createEventRetries(db: Database, write: Write, nowMs: () => number): EventRetries {
+export function createEventRetries(db: Database, write: FencedWrite, nowMs: () => number): EventRetries {
   const countDue = (operator: '<' | '=') =>
     db.get<{ n: number }>(`SELECT count(*) AS n FROM retries WHERE due_ms ${operator} ?`, NEVER)?.n ?? 0;
   return {
@@ -80,7 +80,7 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
       db
         .all<Omit<WaitingEvent, 'trace'> & StoredTrace>(
           `SELECT run, subject, seq, payload, trace, tries, is_asked AS isAsked, ?1 - since_ms AS ageMs FROM retries
-           WHERE ${IS_DUE} AND due_ms < ${NEVER} ORDER BY due_ms, rowid LIMIT ?2`,
+           WHERE ${IS_DUE_SQL} AND due_ms < ${NEVER} ORDER BY due_ms, rowid LIMIT ?2`,
           ...[nowMs(), limit],
         )
         .map(({ trace, ...event }) => ({ ...event, trace: trace === null ? undefined : JSON.parse(trace) })),

@@ -1,17 +1,17 @@
 import { hash } from 'node:crypto';
-import type { TouchedMinion } from '@colonnade/contracts';
+import type { AffectedMinionInfo } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
-import type { Database, Write } from './database.ts';
+import type { Database, FencedWrite } from './database.ts';
 import type { SharedPolicies } from './shared-policies.ts';
 import {
-  createTouches,
-  lastOfEach,
+  createTouchStore,
+  dedupeTouches,
+  formatMinionName,
   type MinionName,
-  minionNamed,
-  nameOf,
-  type Pending,
+  type PendingChanges,
+  parseMinionName,
   type Touch,
-  touchOf,
+  toMinionTouch,
 } from './touches.ts';
 
 export type GenerationRecord = {
@@ -24,7 +24,7 @@ export type GenerationRecord = {
   failed: readonly { minion: string; reason: string }[];
   reason: string | undefined;
   /** Whether Salt was told to refresh the updated minions. Absent if there were none, or if the outcome is unknown. */
-  refresh?: Refresh;
+  refresh?: RefreshStatus;
   causes?: string[];
   timing?: { step: string; ms: number }[];
 };
@@ -33,7 +33,7 @@ export type GenerationRecord = {
  * `waiting`: the masters have not been notified yet. `dropped`: they were unreachable for too long. `off`: the refresh
  * hook is disabled.
  */
-export type Refresh = 'notified' | 'waiting' | 'dropped' | 'off';
+export type RefreshStatus = 'notified' | 'waiting' | 'dropped' | 'off';
 
 /** A generation without its lists of minions, which can cover the whole estate. */
 export type GenerationSummary = Omit<GenerationRecord, 'updated' | 'failed' | 'refresh'> & {
@@ -44,7 +44,7 @@ export type GenerationSummary = Omit<GenerationRecord, 'updated' | 'failed' | 'r
 /** A minion to retry. `gone` means that its folder could not be removed. */
 export type MinionRetry = { minion: MinionName; inMs: number; tries: number; gone: boolean };
 
-export type Swapped = { minion: TouchedMinion; digest: string };
+export type SwappedPolicy = { minion: AffectedMinionInfo; digest: string };
 
 /** Tracks pending changes, past generations and active policies. Every write checks the leader's fence. */
 export type GenerationStore = {
@@ -54,9 +54,9 @@ export type GenerationStore = {
    * for the disk.
    */
   touch(touched: readonly Touch[], options?: { rewrite?: boolean; gone?: boolean }): void;
-  pending(): Pending | undefined;
+  pending(): PendingChanges | undefined;
   /** Returns the ten most recent causes. If several changes touch the same minions, only the last one is kept. */
-  causesOf(pending: Pending): string[];
+  causesOf(pending: PendingChanges): string[];
   /** Milliseconds until the next minion retry, or undefined if none is scheduled. */
   dueInMs(): number | undefined;
   /**
@@ -76,13 +76,13 @@ export type GenerationStore = {
    * Records that the new policies are active.
    * @param pendingHooksGeneration the generation whose node-finished hooks still have to run for these minions
    */
-  noteSwapped(swapped: readonly Swapped[], pendingHooksGeneration: string | undefined): void;
+  noteSwapped(swapped: readonly SwappedPolicy[], pendingHooksGeneration: string | undefined): void;
   /**
    * Minions with new policies that no finished generation has reported yet, including those of interrupted generations.
    */
-  swapped(): readonly TouchedMinion[];
+  swapped(): readonly AffectedMinionInfo[];
   /** Returns the swapped minions whose node-finished hooks have not completed, each with its generation. */
-  owed(): readonly { minion: TouchedMinion; generation: string }[];
+  owed(): readonly { minion: AffectedMinionInfo; generation: string }[];
   noteFinished(minion: MinionName): void;
   forget(minion: MinionName): void;
   /**
@@ -91,7 +91,7 @@ export type GenerationStore = {
    */
   end(
     record: GenerationRecord,
-    pending: Pending | undefined,
+    pending: PendingChanges | undefined,
     checked: readonly MinionName[],
     retries: readonly MinionRetry[],
   ): void;
@@ -121,17 +121,17 @@ const hashMinionList = (minions: readonly string[]) => hash('sha256', minions.to
 
 export function createGenerationStore(
   db: Database,
-  write: Write,
+  write: FencedWrite,
   nowMs: () => number,
   shared: SharedPolicies,
   dateGuard: DateGuard,
 ): GenerationStore {
-  const touches = createTouches(db, nowMs);
+  const touches = createTouchStore(db, nowMs);
   return {
     shared,
     touch: (touched, options) =>
       write(() => {
-        for (const touch of lastOfEach(touched)) touches.add(touch, options);
+        for (const touch of dedupeTouches(touched)) touches.add(touch, options);
       }),
     pending: touches.pending,
     dueInMs: touches.dueInMs,
@@ -142,7 +142,7 @@ export function createGenerationStore(
     forgetDigests: (minions) =>
       write(() => {
         dropDigests(db, minions);
-        for (const minion of minions) touches.add(touchOf(minion));
+        for (const minion of minions) touches.add(toMinionTouch(minion));
       }),
     end: (record, pending, checked, retries) =>
       write(() => {
@@ -156,7 +156,7 @@ export function createGenerationStore(
         shared.report(pending?.touched.some(({ kind }) => kind === 'all') ? checked : undefined);
         db.run('DELETE FROM swapped');
         for (const { minion, inMs, ...options } of retries)
-          touches.add(touchOf(minion), { ...options, inMs });
+          touches.add(toMinionTouch(minion), { ...options, inMs });
       }),
     ...createRecordQueries(db),
     noteRefresh: (generation, outcome, minions) =>
@@ -202,7 +202,7 @@ function createRecordQueries(
         )
         .map(({ reason, ...row }) => ({ ...row, reason: reason ?? undefined })),
     find(id) {
-      const row = db.get<{ record: string; outcome: Refresh | null }>(
+      const row = db.get<{ record: string; outcome: RefreshStatus | null }>(
         'SELECT record, outcome FROM generations LEFT JOIN refreshes ON generation = id WHERE id = ?',
         id,
       );
@@ -215,12 +215,12 @@ function createRecordQueries(
 
 function trackOrphans(
   db: Database,
-  write: Write,
+  write: FencedWrite,
   minions: readonly MinionName[],
   nowMs: number | undefined,
   minAgeMs: number,
 ): readonly MinionName[] {
-  const names = JSON.stringify(minions.map(nameOf));
+  const names = JSON.stringify(minions.map(formatMinionName));
   write(() => {
     db.run('DELETE FROM lost WHERE minion NOT IN (SELECT value FROM json_each(?))', names);
     if (nowMs === undefined) return;
@@ -228,7 +228,7 @@ function trackOrphans(
   });
   if (nowMs === undefined) return [];
   const rows = db.all<{ minion: string }>('SELECT minion FROM lost WHERE since_ms <= ?', nowMs - minAgeMs);
-  return rows.map(({ minion }) => minionNamed(minion));
+  return rows.map(({ minion }) => parseMinionName(minion));
 }
 
 type PolicyMethod =
@@ -248,24 +248,27 @@ const toDigestMap = (rows: readonly DigestRow[]) =>
 function dropDigests(db: Database, minions: readonly MinionName[]): void {
   for (const minion of minions) {
     for (const table of ['policies', 'inherited'])
-      db.run(`DELETE FROM ${table} WHERE minion = ?`, nameOf(minion));
+      db.run(`DELETE FROM ${table} WHERE minion = ?`, formatMinionName(minion));
   }
 }
 
 function createPolicyMethods(
   db: Database,
-  write: Write,
+  write: FencedWrite,
   shared: SharedPolicies,
 ): Pick<GenerationStore, PolicyMethod> {
   const selectSwapped = (where: string) =>
     db
       .all<{ facts: string; owed: string | null }>(`SELECT facts, owed FROM swapped ${where} ORDER BY rowid`)
-      .map(({ facts, owed }) => ({ minion: JSON.parse(facts) as TouchedMinion, generation: owed ?? '' }));
+      .map(({ facts, owed }) => ({
+        minion: JSON.parse(facts) as AffectedMinionInfo,
+        generation: owed ?? '',
+      }));
   return {
     digestsOf(minions) {
       const rows = db.all<DigestRow>(
         'SELECT minion, digest FROM policies WHERE minion IN (SELECT value FROM json_each(?))',
-        JSON.stringify(minions.map(nameOf)),
+        JSON.stringify(minions.map(formatMinionName)),
       );
       return toDigestMap(rows);
     },
@@ -276,7 +279,7 @@ function createPolicyMethods(
     noteSwapped: (minions, pendingHooksGeneration) =>
       write(() => {
         for (const { minion, digest } of minions) {
-          const name = nameOf(minion);
+          const name = formatMinionName(minion);
           db.run('DELETE FROM inherited WHERE minion = ?', name);
           db.run('INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)', name, digest);
           db.run(
@@ -288,12 +291,12 @@ function createPolicyMethods(
     swapped: () => selectSwapped('').map(({ minion }) => minion),
     owed: () => selectSwapped('WHERE owed IS NOT NULL'),
     noteFinished: (minion) =>
-      write(() => db.run('UPDATE swapped SET owed = NULL WHERE minion = ?', nameOf(minion))),
+      write(() => db.run('UPDATE swapped SET owed = NULL WHERE minion = ?', formatMinionName(minion))),
     forget: (minion) =>
       write(() => {
         shared.forget(minion);
         for (const table of ['policies', 'swapped', 'lost']) {
-          db.run(`DELETE FROM ${table} WHERE minion = ?`, nameOf(minion));
+          db.run(`DELETE FROM ${table} WHERE minion = ?`, formatMinionName(minion));
         }
       }),
   };

@@ -1,6 +1,6 @@
 import type { SQLInputValue } from 'node:sqlite';
 import { deserialize, serialize } from 'node:v8';
-import type { Database, Write } from './database.ts';
+import type { Database, FencedWrite } from './database.ts';
 
 /**
  * The columns to copy, which hold the data that a new host cannot recompute. Process IDs are left out, because they
@@ -30,10 +30,10 @@ export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);
  * replicas.
  */
 const HISTORY_TABLES = ['runs', 'results', 'generations', 'refreshes', 'retries'];
-export const CREATE_UNCOPIED = 'CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT';
+export const CREATE_UNCOPIED_SQL = 'CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT';
 
 /** The payload of a deleted row. */
-export const DELETED = Buffer.from('deleted');
+export const TOMBSTONE_PAYLOAD = Buffer.from('deleted');
 
 export type HistoryRow = { table: string; id: number; payload: Uint8Array };
 export type HistoryRows = ReturnType<typeof createHistoryRows>;
@@ -44,13 +44,13 @@ type ChangeRow = { place: number; name: string; id: number };
  * Gives row-level access to the history so that it can be copied. Each change is logged in the `uncopied` table, in the
  * same transaction.
  */
-export function createHistoryRows(db: Database, write: Write) {
+export function createHistoryRows(db: Database, write: FencedWrite) {
   let sentCount = 0;
   /** The notes up to this place have been sent, but a full disk has kept them from being deleted. */
   let sentRowId = 0;
   const read = (table: string, id: number): HistoryRow => {
     const row = db.get<Record<string, unknown>>(`SELECT * FROM ${table} WHERE rowid = ?`, id);
-    if (row === undefined) return { table, id, payload: DELETED };
+    if (row === undefined) return { table, id, payload: TOMBSTONE_PAYLOAD };
     const values = (COLUMNS[table] ?? '').split(', ').map((column) => row[column]);
     const namedValues = Object.fromEntries(
       (NAMED_COLUMNS[table] ?? []).map((column) => [column, row[column]]),
@@ -121,7 +121,8 @@ export function createHistoryRows(db: Database, write: Write) {
       using _restoreForeignKeys = { [Symbol.dispose]: () => db.run('PRAGMA foreign_keys = ON') };
       write(() => {
         for (const row of copiedRows) {
-          if (DELETED.equals(row.payload)) db.run(`DELETE FROM ${row.table} WHERE rowid = ?`, row.id);
+          if (TOMBSTONE_PAYLOAD.equals(row.payload))
+            db.run(`DELETE FROM ${row.table} WHERE rowid = ?`, row.id);
           else insert(db, row, 'REPLACE');
         }
       }, 'unsynced');
@@ -133,7 +134,7 @@ export function createHistoryRows(db: Database, write: Write) {
     policiesIn(rows: readonly HistoryRow[]): Map<string, Uint8Array | undefined> {
       const policies = new Map<string, Uint8Array | undefined>();
       for (const { id, payload } of rows.filter(({ table }) => table === 'accepted')) {
-        const [minion, packed] = DELETED.equals(payload)
+        const [minion, packed] = TOMBSTONE_PAYLOAD.equals(payload)
           ? [db.get<{ minion: string }>('SELECT minion FROM accepted WHERE id = ?', id)?.minion]
           : deserialize(payload);
         if (minion !== undefined) policies.set(minion, packed);
@@ -160,7 +161,7 @@ const OLDEST_HISTORY_SQL = `
  * Deletes about `bytesToFree` of the oldest history, but at most 100 runs and generations.
  * @returns the deleted rows
  */
-function pruneOldest(db: Database, write: Write, bytesToFree: number): HistoryRow[] {
+function pruneOldest(db: Database, write: FencedWrite, bytesToFree: number): HistoryRow[] {
   const newest = db.get<{ place: number | null }>('SELECT max(rowid) AS place FROM uncopied')?.place ?? 0;
   write(() => {
     let remainingBytes = bytesToFree;
@@ -173,13 +174,13 @@ function pruneOldest(db: Database, write: Write, bytesToFree: number): HistoryRo
     }
   });
   const changes = db.all<ChangeRow>('SELECT * FROM uncopied WHERE rowid > ?', newest);
-  return changes.map(({ name: table, id }) => ({ table, id, payload: DELETED }));
+  return changes.map(({ name: table, id }) => ({ table, id, payload: TOMBSTONE_PAYLOAD }));
 }
 
 /** Merges the copy into this database. It is safe to interrupt, because `uncopied` is created last. */
 async function mergeCopy(
   db: Database,
-  write: Write,
+  write: FencedWrite,
   copy: AsyncIterable<readonly HistoryRow[]>,
 ): Promise<void> {
   const nonEmptyTables = HISTORY_TABLES.filter((table) => db.get(`SELECT 1 FROM ${table}`));
@@ -187,7 +188,7 @@ async function mergeCopy(
   db.run('PRAGMA foreign_keys = OFF');
   for await (const rows of copy) {
     const historyRows = rows.filter(
-      ({ table, payload }) => HISTORY_TABLES.includes(table) && !DELETED.equals(payload),
+      ({ table, payload }) => HISTORY_TABLES.includes(table) && !TOMBSTONE_PAYLOAD.equals(payload),
     );
     write(() => {
       for (const row of historyRows) insert(db, row, 'IGNORE');
@@ -196,7 +197,7 @@ async function mergeCopy(
   db.run('PRAGMA foreign_keys = ON');
   write(() => {
     db.run('DELETE FROM results WHERE run NOT IN (SELECT id FROM runs)');
-    db.run(CREATE_UNCOPIED);
+    db.run(CREATE_UNCOPIED_SQL);
     for (const table of nonEmptyTables) db.run(`INSERT INTO uncopied SELECT '${table}', rowid FROM ${table}`);
   });
 }

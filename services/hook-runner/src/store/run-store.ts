@@ -1,45 +1,45 @@
 import { ColonnadeError, HEALTH_CHECKS } from '@colonnade/contracts';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
-import { type ProcessMark, processBirth } from '../run/process.ts';
+import { type ProcessIdentity, readProcessStartTime } from '../run/process.ts';
 import {
+  getOutputTail,
   type HookResult,
-  outputTailOf,
+  OUTPUT_TAIL_CHARS,
   type RunLedger,
   type RunResult,
-  SAID_CHARACTERS,
 } from '../run/run-hooks.ts';
-import { type Database, openDatabase, type Write } from './database.ts';
+import { type Database, type FencedWrite, openDatabase } from './database.ts';
 import { createEventRetries, type EventRetries } from './event-retries.ts';
 import { createGenerationStore, type GenerationStore } from './generation-store.ts';
 import { createHistoryRows, type HistoryRows } from './history-rows.ts';
 import { createLineage, type Lineage } from './lineage.ts';
-import { type CopyLink, createSharedPolicies } from './shared-policies.ts';
+import { createSharedPolicies, type HistoryCopyLink } from './shared-policies.ts';
 
-export type RunId = { id: string; event: string; subject: string; eventId?: string | undefined };
+export type RunIdentity = { id: string; event: string; subject: string; eventId?: string | undefined };
 
 /** A run as it appears in the history. It has no status while it is in progress. */
-export type RunRecord = RunId & {
+export type RunRecord = RunIdentity & {
   /** The run's position in the history, in start order. */
   place: number;
   begunMs: number;
   endedMs: number | undefined;
   status: RunResult['status'] | undefined;
   fault: string | undefined;
-  results: readonly HookOutcome[];
+  results: readonly HookResultSummary[];
   /** Hooks that were skipped because an earlier hook stopped the run. */
   notRun: readonly string[];
 };
 /** `said` is the end of the hook's output, and is empty if the hook succeeded. */
-export type HookOutcome = Pick<HookResult, 'hook' | 'status' | 'reason' | 'durationMs' | 'slow'> & {
+export type HookResultSummary = Pick<HookResult, 'hook' | 'status' | 'reason' | 'durationMs' | 'slow'> & {
   said: string;
 };
-type OutcomeRow = Omit<HookOutcome, 'said' | 'slow'> & { slow: number | null } & Pick<
+type OutcomeRow = Omit<HookResultSummary, 'said' | 'slow'> & { slow: number | null } & Pick<
     HookResult,
     'stdout' | 'stderr'
   >;
 
 /** Hook output can be large, so read only this many characters from its end, with some slack for whitespace. */
-const READ_TAIL_CHARS = 4 * SAID_CHARACTERS;
+const READ_TAIL_CHARS = 4 * OUTPUT_TAIL_CHARS;
 
 /**
  * Finds the newest run that is either a subject's last and a failure, or that clears every failure before it, as a
@@ -58,23 +58,23 @@ export type RunStore = Disposable & {
   rows: HistoryRows;
   lineage: Lineage;
   /** Connects the store to its copy in NATS. */
-  attach(link: CopyLink): void;
+  attach(link: HistoryCopyLink): void;
   /**
    * Resolves once all changes so far have been copied, or immediately if there is no copy.
    * @throws ColonnadeError `unavailable`
    */
   copied(): Promise<void>;
   /** Returns the ledger for a run's hooks. Nothing is stored until a hook runs. */
-  ledger(run: RunId): RunLedger;
+  ledger(run: RunIdentity): RunLedger;
   /** @throws ColonnadeError `conflict` if another runner is now the leader */
-  end(run: RunId, result: Pick<RunResult, 'status' | 'notRun'> & { fault: string | undefined }): void;
+  end(run: RunIdentity, result: Pick<RunResult, 'status' | 'notRun'> & { fault: string | undefined }): void;
   ended(id: string): RunRecord | undefined;
   /** Returns runs newest first, optionally only those whose `place` is less than `before`. */
   history(limit: number, event?: string, before?: number): readonly RunRecord[];
   /** Returns the event's latest failure of the past day that no success has cleared, if there is one. */
   unresolved(event: string): readonly RunRecord[];
   /** Returns the processes of hooks whose exit was never recorded. */
-  underWay(): readonly ProcessMark[];
+  underWay(): readonly ProcessIdentity[];
   forgetBefore(ms: number): void;
 };
 
@@ -112,7 +112,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   const fence = db.transaction(
     () => db.get<{ fence: number }>('UPDATE leader SET fence = fence + 1 RETURNING fence')?.fence,
   );
-  const write: Write = (work, durability) =>
+  const write: FencedWrite = (work, durability) =>
     db.transaction(() => {
       const currentFence = db.get<{ fence: number }>('SELECT fence FROM leader')?.fence;
       if (currentFence !== fence || !isHeld()) {
@@ -121,11 +121,11 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       }
       work();
     }, durability);
-  let link: CopyLink | undefined;
+  let link: HistoryCopyLink | undefined;
   /** The events that are known to have no unresolved failure, which spares a search through a day of runs. */
   const healthyEvents = new Set<string>();
   const shared = createSharedPolicies(db, write, () => link);
-  const begin = ({ id, event, subject, eventId }: RunId) =>
+  const begin = ({ id, event, subject, eventId }: RunIdentity) =>
     db.run(
       'INSERT OR IGNORE INTO runs (id, event, subject, event_id, begun_ms) VALUES (?, ?, ?, ?, ?)',
       id,
@@ -134,7 +134,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       eventId ?? null,
       nowMs(),
     );
-  const put = (run: RunId, hook: string, result: HookResult | undefined) => {
+  const put = (run: RunIdentity, hook: string, result: HookResult | undefined) => {
     begin(run);
     db.run(
       `INSERT INTO results (run, hook, position, result) VALUES (?1, ?2,
@@ -154,8 +154,9 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
          FROM results WHERE run = ?1 AND result IS NOT NULL ORDER BY position`,
         ...[id, READ_TAIL_CHARS],
       )
-      .map(({ stdout, stderr, slow, ...outcome }): HookOutcome => {
-        const outputTail = outcome.status === 'ok' ? '' : outputTailOf({ stdout, stderr }, SAID_CHARACTERS);
+      .map(({ stdout, stderr, slow, ...outcome }): HookResultSummary => {
+        const outputTail =
+          outcome.status === 'ok' ? '' : getOutputTail({ stdout, stderr }, OUTPUT_TAIL_CHARS);
         return { ...outcome, slow: slow === 1, said: outputTail };
       });
   const toRunRecord = (row: RunRow): RunRecord => ({
@@ -200,7 +201,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         started(hook, pid) {
           const sql = 'UPDATE results SET pid = ?, pid_birth = ? WHERE run = ? AND hook = ?';
           // No need to sync, because the process would not survive a power loss either.
-          write(() => db.run(sql, pid, processBirth(pid) ?? null, run.id, hook), 'unsynced');
+          write(() => db.run(sql, pid, readProcessStartTime(pid) ?? null, run.id, hook), 'unsynced');
         },
         ended: (result) => write(() => put(run, result.hook, result)),
       };
@@ -237,7 +238,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       return [];
     },
     underWay: () =>
-      db.all<ProcessMark>(
+      db.all<ProcessIdentity>(
         `SELECT pid, pid_birth AS birth FROM results
          WHERE result IS NULL AND pid IS NOT NULL AND pid_birth IS NOT NULL`,
       ),

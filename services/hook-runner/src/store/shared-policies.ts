@@ -1,8 +1,8 @@
-import type { Database, Durability, Write } from './database.ts';
-import { type MinionName, nameOf } from './touches.ts';
+import type { Database, Durability, FencedWrite } from './database.ts';
+import { formatMinionName, type MinionName } from './touches.ts';
 
 /** The leader's link to its copy. */
-export type CopyLink = {
+export type HistoryCopyLink = {
   /**
    * Resolves once all changes so far are stored in the stream.
    * @throws ColonnadeError `unavailable` if leadership ends first
@@ -18,7 +18,7 @@ export type CopyLink = {
 };
 
 /** `packed` is undefined unless the minion's master has `serve: generation`. */
-export type Acceptance = { minion: MinionName; packed: Uint8Array | undefined };
+export type AcceptedPolicy = { minion: MinionName; packed: Uint8Array | undefined };
 
 /**
  * The data that a standby cannot recompute: the policies that hooks accepted, and the digests that generations
@@ -29,7 +29,11 @@ export type SharedPolicies = ReturnType<typeof createSharedPolicies>;
 /** The approximate overhead of a row in the stream, on top of its policies. */
 const ROW_OVERHEAD_BYTES = 200;
 
-export function createSharedPolicies(db: Database, write: Write, link: () => CopyLink | undefined) {
+export function createSharedPolicies(
+  db: Database,
+  write: FencedWrite,
+  link: () => HistoryCopyLink | undefined,
+) {
   const isEnabled = () => link()?.policyBytes() !== undefined;
   const sumBytes = (where: string, ...params: string[]) =>
     db.get<{ n: number }>(
@@ -38,8 +42,8 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
     )?.n ?? 0;
   /** The total size of the accepted policies, or undefined until they are counted. */
   let usedBytes: number | undefined;
-  const acceptPolicy = ({ minion, packed }: Acceptance, used: number): number | undefined => {
-    const name = nameOf(minion);
+  const acceptPolicy = ({ minion, packed }: AcceptedPolicy, used: number): number | undefined => {
+    const name = formatMinionName(minion);
     const next =
       used -
       sumBytes('WHERE minion = ?', name) +
@@ -61,7 +65,7 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
     /** Resolves once all changes so far are stored in the stream. */
     copied: async (): Promise<void> => await link()?.flush(),
     /** @returns the minions whose policies must not be activated, because they do not fit into the stream */
-    accept(policies: readonly Acceptance[], durability?: Durability): MinionName[] {
+    accept(policies: readonly AcceptedPolicy[], durability?: Durability): MinionName[] {
       const refused: MinionName[] = [];
       let used = usedBytes ?? sumBytes('');
       write(() => {
@@ -87,13 +91,18 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
     },
     /** Returns the digest that the previous leader reported, or undefined once this leader has processed the minion. */
     inherited: (minion: MinionName): string | undefined =>
-      db.get<{ digest: string }>('SELECT digest FROM inherited WHERE minion = ?', nameOf(minion))?.digest,
+      db.get<{ digest: string }>('SELECT digest FROM inherited WHERE minion = ?', formatMinionName(minion))
+        ?.digest,
     /** Records that these policies, which the previous leader already reported, are now active. */
     noteRebuilt: (policies: readonly { minion: MinionName; digest: string }[]): void =>
       write(() => {
         for (const { minion, digest } of policies) {
-          db.run('INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)', nameOf(minion), digest);
-          db.run('DELETE FROM inherited WHERE minion = ?', nameOf(minion));
+          db.run(
+            'INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)',
+            formatMinionName(minion),
+            digest,
+          );
+          db.run('DELETE FROM inherited WHERE minion = ?', formatMinionName(minion));
         }
       }, 'unsynced'),
     /**
@@ -104,15 +113,15 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
       if (isEnabled()) report('minion IN (SELECT minion FROM swapped)');
       if (allMinions === undefined || !db.get('SELECT 1 FROM inherited')) return;
       const removedSql = 'SELECT minion FROM inherited EXCEPT SELECT value FROM json_each(?)';
-      const names = JSON.stringify(allMinions.map(nameOf));
+      const names = JSON.stringify(allMinions.map(formatMinionName));
       for (const table of ['reported', 'inherited'])
         db.run(`DELETE FROM ${table} WHERE minion IN (${removedSql})`, names);
     },
     /** Runs in the caller's transaction. */
     forget(minion: MinionName): void {
-      if (sumBytes('WHERE minion = ?', nameOf(minion)) > 0) usedBytes = undefined;
+      if (sumBytes('WHERE minion = ?', formatMinionName(minion)) > 0) usedBytes = undefined;
       for (const table of ['accepted', 'reported', 'inherited'])
-        db.run(`DELETE FROM ${table} WHERE minion = ?`, nameOf(minion));
+        db.run(`DELETE FROM ${table} WHERE minion = ?`, formatMinionName(minion));
     },
   };
 }

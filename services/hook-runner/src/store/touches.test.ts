@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import type { Touched } from '@colonnade/contracts';
+import type { AffectedTarget } from '@colonnade/contracts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { openRunStore } from './run-store.ts';
 
-const minion = (id: string): Touched => ({ kind: 'minion', master: 'east', id });
+const minion = (id: string): AffectedTarget => ({ kind: 'minion', master: 'east', id });
 
 async function startStore() {
   const resources = new AsyncDisposableStack();

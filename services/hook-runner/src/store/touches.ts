@@ -1,24 +1,24 @@
-import type { Touched } from '@colonnade/contracts';
+import type { AffectedTarget } from '@colonnade/contracts';
 import type { Database } from './database.ts';
 
 export type MinionName = { master: string; id: string };
 
 /** A minion's name as it appears in tables, records and failures. */
-export const nameOf = ({ master, id }: MinionName) => `${master}/${id}`;
-/** The inverse of `nameOf`. Neither ID can contain a slash. */
-export const minionNamed = (name: string): MinionName => {
+export const formatMinionName = ({ master, id }: MinionName) => `${master}/${id}`;
+/** The inverse of `formatMinionName`. Neither ID can contain a slash. */
+export const parseMinionName = (name: string): MinionName => {
   const [master = '', id = ''] = name.split('/');
   return { master, id };
 };
 
 /** The minions that a change touches, with a description of the change. */
-export type Touch = Touched & { cause?: string };
+export type Touch = AffectedTarget & { cause?: string };
 
-export type Pending = {
+export type PendingChanges = {
   /** `end` removes touches up to this row ID. Later changes go into the next generation. */
   upTo: number;
   atMs: number;
-  touched: readonly Touched[];
+  touched: readonly AffectedTarget[];
   /** Whether to write policies even if they have not changed. */
   rewrite: boolean;
   /**
@@ -40,15 +40,15 @@ type Row = { id: number; touched: string; rewrite: number; tries: number; gone: 
  * A retry further away than this is treated as due, so that setting the clock back cannot delay a minion indefinitely.
  */
 const MAX_WAIT_MS = 3_600_000;
-export const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${MAX_WAIT_MS})`;
+export const IS_DUE_SQL = `(due_ms <= ?1 OR due_ms > ?1 + ${MAX_WAIT_MS})`;
 const CAUSES_SQL = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why FROM touches
-  WHERE id <= ?2 AND ${IS_DUE} AND why IS NOT NULL GROUP BY why ORDER BY max(id) DESC LIMIT 10`;
+  WHERE id <= ?2 AND ${IS_DUE_SQL} AND why IS NOT NULL GROUP BY why ORDER BY max(id) DESC LIMIT 10`;
 
 /**
  * Keeps touched minions and retries until a finished generation has covered them. Writes run in the caller's
  * transaction.
  */
-export function createTouches(db: Database, nowMs: () => number) {
+export function createTouchStore(db: Database, nowMs: () => number) {
   return {
     add(
       { cause, ...touched }: Touch,
@@ -68,24 +68,24 @@ export function createTouches(db: Database, nowMs: () => number) {
         ...[JSON.stringify(touched), rewrite ? 1 : 0, gone ? 1 : 0, tries, dueMs, cause ?? null],
       );
     },
-    pending(): Pending | undefined {
+    pending(): PendingChanges | undefined {
       const atMs = nowMs();
-      const allRows = db.all<Row>(`SELECT *, ${IS_DUE} AS due FROM touches ORDER BY id`, atMs);
+      const allRows = db.all<Row>(`SELECT *, ${IS_DUE_SQL} AS due FROM touches ORDER BY id`, atMs);
       return toPendingChanges(allRows, atMs);
     },
-    causesOf: ({ atMs, upTo }: Pending) =>
+    causesOf: ({ atMs, upTo }: PendingChanges) =>
       db.all<{ why: string }>(CAUSES_SQL, atMs, upTo).map(({ why }) => why),
     dueInMs(): number | undefined {
-      const sql = `SELECT min(due_ms) AS due FROM touches WHERE NOT ${IS_DUE}`;
+      const sql = `SELECT min(due_ms) AS due FROM touches WHERE NOT ${IS_DUE_SQL}`;
       const due = db.get<{ due: number | null }>(sql, nowMs())?.due ?? undefined;
       return due === undefined ? undefined : due - nowMs();
     },
     /** Removes the touches that a generation handled, and the retries of the minions that it processed. */
-    drop({ upTo, atMs }: Pending, checked: readonly MinionName[]): void {
-      const texts = JSON.stringify(checked.map((minion) => JSON.stringify(touchOf(minion))));
+    drop({ upTo, atMs }: PendingChanges, checked: readonly MinionName[]): void {
+      const texts = JSON.stringify(checked.map((minion) => JSON.stringify(toMinionTouch(minion))));
       db.run(
         `DELETE FROM touches WHERE id <= ?2 AND
-           (${IS_DUE} OR (tries > 0 AND touched IN (SELECT value FROM json_each(?3))))`,
+           (${IS_DUE_SQL} OR (tries > 0 AND touched IN (SELECT value FROM json_each(?3))))`,
         ...[atMs, upTo, texts],
       );
     },
@@ -93,7 +93,7 @@ export function createTouches(db: Database, nowMs: () => number) {
 }
 
 /** Keeps only the last of each set of duplicates, since it would replace the others in the table anyway. */
-export function lastOfEach(touches: readonly Touch[]): Iterable<Touch> {
+export function dedupeTouches(touches: readonly Touch[]): Iterable<Touch> {
   const last = new Map<string, Touch>();
   for (const touch of touches) {
     const key = JSON.stringify({ ...touch, cause: undefined });
@@ -104,27 +104,31 @@ export function lastOfEach(touches: readonly Touch[]): Iterable<Touch> {
 }
 
 /** Builds a minion's touch with its keys in stored order, because the table compares touches as JSON text. */
-export function touchOf({ master, id }: MinionName): Touched {
+export function toMinionTouch({ master, id }: MinionName): AffectedTarget {
   return { kind: 'minion', master, id };
 }
 
-function toPendingChanges(allRows: readonly Row[], atMs: number): Pending | undefined {
+function toPendingChanges(allRows: readonly Row[], atMs: number): PendingChanges | undefined {
   const rows = allRows.filter(({ due }) => due === 1);
   const last = allRows.at(-1);
   if (last === undefined || rows.length === 0) return undefined;
   const extractMinion = ({ touched }: Row): MinionName[] => {
-    const parsed = JSON.parse(touched) as Touched;
+    const parsed = JSON.parse(touched) as AffectedTarget;
     return parsed.kind === 'minion' ? [{ master: parsed.master, id: parsed.id }] : [];
   };
   const failed = allRows.filter(({ tries }) => tries > 0);
   return {
     upTo: last.id,
     atMs,
-    touched: [...new Set(rows.map(({ touched }) => touched))].map((text) => JSON.parse(text) as Touched),
+    touched: [...new Set(rows.map(({ touched }) => touched))].map(
+      (text) => JSON.parse(text) as AffectedTarget,
+    ),
     rewrite: rows.some(({ rewrite }) => rewrite === 1),
     gone: rows.filter(({ gone }) => gone === 1).flatMap(extractMinion),
     tries: new Map(
-      failed.flatMap((row) => extractMinion(row).map((minion) => [nameOf(minion), row.tries] as const)),
+      failed.flatMap((row) =>
+        extractMinion(row).map((minion) => [formatMinionName(minion), row.tries] as const),
+      ),
     ),
   };
 }

@@ -1,18 +1,23 @@
-import { type Bus, type Route, route } from '@colonnade/bus';
+import { type Bus, createRoute, type Route } from '@colonnade/bus';
 import {
-  type Accepted,
+  type AcceptedPillar,
   ColonnadeError,
   hooksAccepted,
   hooksMinionPolicies,
   mergerCompile,
 } from '@colonnade/contracts';
-import { listExpected } from '@colonnade/policies';
+import { listExpectedDirectives } from '@colonnade/policies';
 import type { ValueObject } from '@colonnade/value';
-import { type PolicyFolders, policyFolders, readOrigin, readPolicy } from '../generation/policy-folders.ts';
+import {
+  getPolicyFolders,
+  type PolicyFolders,
+  readOrigin,
+  readPolicy,
+} from '../generation/policy-folders.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
-import { nameOf } from '../store/touches.ts';
+import { formatMinionName } from '../store/touches.ts';
 import { comparePillars } from './diff-policies.ts';
-import { readSettled, unreadablePolicies } from './read-settled.ts';
+import { readBetweenSwaps, unreadablePoliciesError } from './read-settled.ts';
 
 /** How many recent generations to search when explaining why a minion's changes are still pending. */
 const RECENT_GENERATIONS = 50;
@@ -21,14 +26,14 @@ const RECENT_GENERATIONS = 50;
  * Routes that return the policies that a minion's hooks accepted, for masters with `serve: generation` and for
  * compliance.
  */
-export function acceptedRoutes(
+export function acceptedPolicyRoutes(
   stateDir: string,
   bus: Pick<Bus, 'request'>,
   store: GenerationStore,
 ): readonly Route[] {
   return [
-    route(hooksAccepted, async ({ master, minion_id }) => {
-      const accepted = await readAccepted(policyFolders(stateDir, master, minion_id));
+    createRoute(hooksAccepted, async ({ master, minion_id }) => {
+      const accepted = await readAccepted(getPolicyFolders(stateDir, master, minion_id));
       // A merger's nkey must only be able to read minions whose master serves generations.
       if (accepted?.sources !== undefined) return accepted;
       throw new ColonnadeError(
@@ -36,27 +41,33 @@ export function acceptedRoutes(
         'no generation has been accepted for this minion since "serve" was set',
       );
     }),
-    route(hooksMinionPolicies, async (minion, call) => {
+    createRoute(hooksMinionPolicies, async (minion, call) => {
       const { master, minion_id: id } = minion;
-      const { generation, pillar = {} } = (await readAccepted(policyFolders(stateDir, master, id))) ?? {};
+      const { generation, pillar = {} } = (await readAccepted(getPolicyFolders(stateDir, master, id))) ?? {};
       const [live] = (await bus.request(mergerCompile, { minions: [minion] }, call)).items;
       if (!live?.ok)
         throw new ColonnadeError(live?.error.code ?? 'internal', live?.error.message ?? 'no answer');
       const waiting = comparePillars(pillar, live.result.pillar as ValueObject).map(({ name }) => name);
-      const reason = waiting.length > 0 ? findFailure(store, nameOf({ master, id }), generation) : undefined;
-      return { generation: { id: generation ?? null, waiting, reason }, expected: listExpected(pillar) };
+      const reason =
+        waiting.length > 0 ? findFailure(store, formatMinionName({ master, id }), generation) : undefined;
+      return {
+        generation: { id: generation ?? null, waiting, reason },
+        expected: listExpectedDirectives(pillar),
+      };
     }),
   ];
 }
 
 async function readAccepted(
   folders: PolicyFolders,
-): Promise<(Accepted & { pillar: ValueObject }) | undefined> {
+): Promise<(AcceptedPillar & { pillar: ValueObject }) | undefined> {
   const { current } = folders;
-  const files = await readSettled(folders, () => Promise.all([readPolicy(current), readOrigin(current)]));
+  const files = await readBetweenSwaps(folders, () =>
+    Promise.all([readPolicy(current), readOrigin(current)]),
+  );
   if (files === undefined) return undefined;
   const [pillar, origin] = files;
-  if (pillar === undefined) throw unreadablePolicies();
+  if (pillar === undefined) throw unreadablePoliciesError();
   return { ...origin, pillar };
 }
 

@@ -7,11 +7,11 @@ import {
   LIMITS,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { runIdOf } from '../generation/generation-hooks.ts';
+import { buildGenerationRunId } from '../generation/generation-hooks.ts';
 import type { GenerationStore, GenerationSummary } from '../store/generation-store.ts';
 import type { RunRecord, RunStore } from '../store/run-store.ts';
-import { minionNamed } from '../store/touches.ts';
-import { eventNamed } from './list-folders.ts';
+import { parseMinionName } from '../store/touches.ts';
+import { parseHookEventName } from './list-folders.ts';
 
 /** Enough for a hook's name, exit status and output. */
 const MAX_REASON_CHARS = 600;
@@ -21,7 +21,7 @@ export function viewRuns(
   { event, limit, after, event_ids: withIds, unresolved }: z.output<typeof hooksHistory.request>,
   store: Pick<RunStore, 'history' | 'unresolved'>,
 ): z.output<typeof hooksHistory.response> {
-  const hookEvent = event === undefined ? undefined : eventNamed(event);
+  const hookEvent = event === undefined ? undefined : parseHookEventName(event);
   const rows =
     unresolved && hookEvent
       ? store.unresolved(hookEvent)
@@ -96,7 +96,7 @@ export function viewGenerationDetail(
   );
   // End hooks cannot change their generation's status, so their failures are not in its record.
   const event = `policy-generation-${record.status}` as const;
-  const failures = (findRun(runIdOf(id, event))?.results ?? [])
+  const failures = (findRun(buildGenerationRunId(id, event))?.results ?? [])
     .filter(({ status }) => status !== 'ok' && status !== 'warning')
     .map(({ hook, reason, said }) => [`${event}/${hook}`, reason, said].filter(Boolean).join(': '));
   const totalCount = record.updated.length + record.failed.length;
@@ -140,6 +140,6 @@ function viewGeneration({ id, endedAt, status, reason, updatedCount, failedCount
 }
 
 function toMinionRef(name: string): { master: string; minion_id: string } {
-  const { master, id } = minionNamed(name);
+  const { master, id } = parseMinionName(name);
   return { master, minion_id: id };
 }

@@ -4,12 +4,12 @@ import type { HookRunnerConfig } from '../config.ts';
 import { HOOK_EVENT_NAMES, HOOK_EVENTS, type HookEventName } from '../run/hook-events.ts';
 import { listHooks } from '../run/list-hooks.ts';
 import { findMisplacedHooks } from '../run/misplaced-hooks.ts';
-import { warnOfUnsetVariables } from './unset-variables.ts';
+import { checkUnsetVariables } from './unset-variables.ts';
 
 type Config = Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes' | 'allowedEnv'>;
 
 /** @throws ColonnadeError `bad_request` */
-export function eventNamed(name: string): HookEventName {
+export function parseHookEventName(name: string): HookEventName {
   const event = HOOK_EVENT_NAMES.find((candidate) => candidate === name);
   if (event !== undefined) return event;
   throw new ColonnadeError('bad_request', `unknown hook event: ${name}`, { field: 'event' });
@@ -17,7 +17,7 @@ export function eventNamed(name: string): HookEventName {
 
 /** Lists each event's hooks in run order, along with the folder entries that are ignored. */
 export async function listHookFolders(config: Config, event: string | undefined): Promise<HookFolder[]> {
-  const names = event === undefined ? HOOK_EVENT_NAMES : [eventNamed(event)];
+  const names = event === undefined ? HOOK_EVENT_NAMES : [parseHookEventName(event)];
   const misplaced = await findMisplacedHooks(config.hooksDir, config.ignoredSuffixes);
   const folders = await Promise.all(names.map((name) => viewFolder(config, name)));
   for (const { file, meant } of misplaced)
@@ -48,7 +48,7 @@ async function viewFolder(
       faults: [
         ...stated.faults,
         ...(unsafe === undefined ? [] : [unsafe]),
-        ...(await warnOfUnsetVariables(file, providedVariables)),
+        ...(await checkUnsetVariables(file, providedVariables)),
       ],
       ...(fault === undefined ? {} : { fault }),
     }));

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { policyFolders, swapFolders, writeNext } from '../generation/policy-folders.ts';
-import { readSettled } from './read-settled.ts';
+import { getPolicyFolders, swapFolders, writeNextPolicy } from '../generation/policy-folders.ts';
+import { readBetweenSwaps } from './read-settled.ts';
 
 test('a read that overlaps a swap is repeated, even if the process stalled meanwhile', async (t) => {
   await using dir = await tempDir('settled');
-  const folders = policyFolders(dir.path, 'east', 'web-1');
-  const generate = () => writeNext(folders, '{}').then(() => swapFolders(folders));
+  const folders = getPolicyFolders(dir.path, 'east', 'web-1');
+  const generate = () => writeNextPolicy(folders, '{}').then(() => swapFolders(folders));
   await generate();
   let reads = 0;
   const now = performance.now.bind(performance);
   t.mock.method(performance, 'now', () => now() + reads * 5000);
-  const result = await readSettled(folders, async () => {
+  const result = await readBetweenSwaps(folders, async () => {
     if (reads === 0) await generate();
     return ++reads;
   });

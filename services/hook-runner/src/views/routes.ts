@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
   hooksGeneration,
   hooksGenerations,
@@ -24,11 +24,15 @@ export function viewRoutes(
 ): readonly Route[] {
   const { store, runner, env } = deps;
   return [
-    route(hooksList, async ({ event }) => ({ events: await listHookFolders(config, event) })),
-    route(hooksTry, (request) => tryHooks(request, config, { runner, env, nextId: randomUUID }, signal)),
-    route(hooksHistory, async (request) => viewRuns(request, store)),
-    route(hooksGenerations, async (request) => viewGenerations(request, store.generations)),
-    route(hooksGeneration, async (request) => viewGenerationDetail(request, store.generations, store.ended)),
-    route(hooksPolicyDiff, ({ master, minion_id }) => diffPolicies(config.stateDir, master, minion_id)),
+    createRoute(hooksList, async ({ event }) => ({ events: await listHookFolders(config, event) })),
+    createRoute(hooksTry, (request) =>
+      tryHooks(request, config, { runner, env, nextId: randomUUID }, signal),
+    ),
+    createRoute(hooksHistory, async (request) => viewRuns(request, store)),
+    createRoute(hooksGenerations, async (request) => viewGenerations(request, store.generations)),
+    createRoute(hooksGeneration, async (request) =>
+      viewGenerationDetail(request, store.generations, store.ended),
+    ),
+    createRoute(hooksPolicyDiff, ({ master, minion_id }) => diffPolicies(config.stateDir, master, minion_id)),
   ];
 }

@@ -1,17 +1,17 @@
 import path from 'node:path';
-import { ColonnadeError, type hooksTry, serviceOfSource, serviceSource } from '@colonnade/contracts';
+import { ColonnadeError, type hooksTry, parseServiceSource, serviceSource } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { answerOf } from '../answer-run.ts';
+import { toHookRun } from '../answer-run.ts';
 import type { HookRunnerConfig } from '../config.ts';
-import { infoFiles } from '../generation/info-files.ts';
-import { policyFolders } from '../generation/policy-folders.ts';
-import { refreshFolder } from '../refresh-queue.ts';
+import { getInfoFiles } from '../generation/info-files.ts';
+import { getPolicyFolders } from '../generation/policy-folders.ts';
+import { getRefreshFolder } from '../refresh-queue.ts';
 import { buildEnvironment } from '../run/environment.ts';
 import { selectHooks } from '../run/event-filter.ts';
 import { HOOK_EVENTS, type HookEventName } from '../run/hook-events.ts';
 import { listHooks } from '../run/list-hooks.ts';
 import type { Runner } from '../runner.ts';
-import { eventNamed } from './list-folders.ts';
+import { parseHookEventName } from './list-folders.ts';
 
 type Request = z.output<typeof hooksTry.request>;
 type Reply = z.output<typeof hooksTry.response>;
@@ -34,7 +34,7 @@ export async function tryHooks(
   },
   signal: AbortSignal,
 ): Promise<Reply> {
-  const event = eventNamed(name);
+  const event = parseHookEventName(name);
   const parameters = completeParameters(event, provided, config);
   const folder = path.join(config.hooksDir, event);
   const allowed = Object.fromEntries(
@@ -50,7 +50,7 @@ export async function tryHooks(
   const id = `hand:${deps.nextId()}`;
   const subject = `/hooks/${event} by ${by}`;
   const result = await deps.runner.run({ id, event, subject, parameters }, HOOK_EVENTS[event].veto, signal);
-  return { ...baseReply, run: id, ...answerOf(result) };
+  return { ...baseReply, run: id, ...toHookRun(result) };
 }
 
 function completeParameters(
@@ -85,7 +85,7 @@ function deriveEventParameters(provided: Readonly<Record<string, string>>): Reco
     COLONNADE_EVENT_JSON: `${attributes.slice(0, -1)},"data":${data || 'null'}}`,
     ...(source !== undefined && {
       COLONNADE_EVENT_SOURCE: source,
-      COLONNADE_EVENT_SERVICE: serviceOfSource(source) ?? '',
+      COLONNADE_EVENT_SERVICE: parseServiceSource(source) ?? '',
     }),
   };
 }
@@ -99,16 +99,16 @@ function buildRunnerParameters(
   { RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: master }: Readonly<Record<string, string>>,
   { stateDir }: HookRunnerConfig,
 ): Record<string, string> {
-  const info = infoFiles(stateDir);
+  const info = getInfoFiles(stateDir);
   const parameters: Record<string, string> = {
-    COLONNADE_REFRESH_DIR: refreshFolder(stateDir),
+    COLONNADE_REFRESH_DIR: getRefreshFolder(stateDir),
     COLONNADE_NODES_PATH: info.minions,
     RUDDER_NODE_IDS_PATH: info.nodeIds,
     RUDDER_ERROR_MESSAGE_PATH: info.failure,
     COLONNADE_ERROR_MESSAGE: '',
   };
   if (id !== undefined && master !== undefined && isPlainFileName(id) && isPlainFileName(master)) {
-    const { current, next, archive } = policyFolders(stateDir, master, id);
+    const { current, next, archive } = getPolicyFolders(stateDir, master, id);
     parameters.RUDDER_POLICIES_DIRECTORY_CURRENT = current;
     parameters.RUDDER_POLICIES_DIRECTORY_NEW = event === 'policy-generation-node-ready' ? current : next;
     parameters.RUDDER_POLICIES_DIRECTORY_ARCHIVE = archive;

@@ -9,7 +9,7 @@ const NODE_ID_ARRAYS = ['RUDDER_NODE_IDS', 'RUDDER_UPDATED_NODE_IDS', 'RUDDER_UP
  * Returns a warning for each `RUDDER_…` variable that is used in a hook's first 64 KiB but is neither in `provided` nor
  * set by the hook.
  */
-export async function warnOfUnsetVariables(file: string, provided: readonly string[]): Promise<string[]> {
+export async function checkUnsetVariables(file: string, provided: readonly string[]): Promise<string[]> {
   const script = (await readScript(file).catch(() => '')).replaceAll(/^[ \t]*#.*$/gmu, '');
   const used = new Set(script.match(/\bRUDDER_\w{1,64}/gu));
   const assigned = script.match(/\bRUDDER_\w{1,64}(?=:?=)/gu) ?? [];

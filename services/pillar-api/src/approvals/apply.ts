@@ -1,34 +1,34 @@
 import {
   AUDIT_APPROVERS,
   AUDIT_REASON,
-  type Call,
+  type CallContext,
   ColonnadeError,
   type Compatibility,
+  formatQuantity,
   LIMITS,
-  quantity,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
-import { noteChange } from '../estate/audit-changes.ts';
-import type { Actor, Change, Content } from '../estate/pipeline-types.ts';
-import { annotate } from '../estate/reasons.ts';
-import { type RotationParts, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
-import type { Events } from '../telemetry.ts';
-import { runDeferred } from './deferred.ts';
+import { recordAuditChange } from '../estate/audit-changes.ts';
+import type { Actor, ChangeRequest, ProposalContent } from '../estate/pipeline-types.ts';
+import { annotateAudit } from '../estate/reasons.ts';
+import { type RotationDeps, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { runDeferredSteps } from './deferred.ts';
 import { describeChanges } from './describe.ts';
-import { nameChanges } from './draft.ts';
-import { passOf } from './gate.ts';
-import { nameOf } from './people.ts';
-import type { Need, Planned } from './plan.ts';
-import { endProposal, type Proposal, putProposal } from './proposal.ts';
-import { closeReplaced } from './upkeep.ts';
+import { summarizeChanges } from './draft.ts';
+import { toPass } from './gate.ts';
+import { getPersonName } from './people.ts';
+import type { ApprovalRequirement, PlannedProposal } from './plan.ts';
+import { buildProposalWrite, endProposal, type Proposal } from './proposal.ts';
+import { closeReplacedProposals } from './upkeep.ts';
 
-type Caller = { principal: Principal; actor: Actor; call: Call };
+type Caller = { principal: Principal; actor: Actor; call: CallContext };
 
 /** A proposal's next state and the change that stores it. Call `finish` after the commit. */
-export type Transition = { proposal: Proposal; change: Change; finish?(): Promise<void> };
+export type ProposalTransition = { proposal: Proposal; change: ChangeRequest; finish?(): Promise<void> };
 
-export function isMet({ approvals, approvedBy }: Need): boolean {
+export function hasEnoughApprovals({ approvals, approvedBy }: ApprovalRequirement): boolean {
   return approvedBy.length >= approvals;
 }
 
@@ -37,40 +37,40 @@ export function isMet({ approvals, approvedBy }: Need): boolean {
  * @throws ColonnadeError `conflict` if approvals are missing
  */
 export async function prepareApply(
-  deps: RotationParts & { events: Pick<Events, 'jobFailed'>; config: { compatibility: Compatibility } },
+  deps: RotationDeps & { events: Pick<Telemetry, 'jobFailed'>; config: { compatibility: Compatibility } },
   proposal: Proposal,
-  plan: Planned,
+  plan: PlannedProposal,
   caller: Caller,
-): Promise<Transition> {
+): Promise<ProposalTransition> {
   const { estate, config } = deps;
   const { content, change, outcome, needs, clock } = plan;
-  const unmet = needs.find((need) => !isMet(need));
+  const unmet = needs.find((need) => !hasEnoughApprovals(need));
   if (unmet !== undefined) throw missingApprovalsError(unmet, proposal, plan.digest);
   const rotations = await requireRotations(deps, content, caller);
   const approvers = [...new Set(needs.flatMap(({ approvedBy }) => approvedBy))];
   const appliedBy = caller.principal.sub;
   const approverSuffix = approvers.length === 0 ? '' : `, approved by ${approvers.join(', ')}`;
-  annotate({
+  annotateAudit({
     [AUDIT_REASON]: `${proposal.reason} (proposal ${proposal.id}${approverSuffix}, applied by ${appliedBy})`,
     [AUDIT_APPROVERS]: approvers.join(),
   });
 
   const atMs = Date.now();
-  const written = nameChanges(
+  const written = summarizeChanges(
     await describeChanges(estate.store, outcome?.records ?? [], config.compatibility),
   );
   const applied = endProposal({ ...proposal, ...written }, 'applied', appliedBy);
-  const end = putProposal(applied, { type: 'proposal.applied', by: appliedBy });
+  const end = buildProposalWrite(applied, { type: 'proposal.applied', by: appliedBy });
   const sharedGuard = { kind: 'scope.requireSharedUnchanged', since: clock.tick } as const;
   const scopeGuards = (plan.facts?.unguarded ?? [])
     .slice(0, LIMITS.proposalChanges)
     .map((pillarenv) => ({ kind: 'scope.requireUnchanged', pillarenv, since: clock.tick }) as const);
   const ending = { ...end, mutations: [...end.mutations, sharedGuard, ...scopeGuards] };
-  const passes = needs.map(({ protection }) => passOf(protection));
+  const passes = needs.map(({ protection }) => toPass(protection));
   const actor = { ...caller.actor, ...change.actor };
   return {
     proposal: applied,
-    change: await runDeferred(
+    change: await runDeferredSteps(
       deps,
       { ...change, actor, proposal: { passes, ending }, previewed: outcome },
       caller,
@@ -78,24 +78,27 @@ export async function prepareApply(
     async finish() {
       const { repository, commit } = proposal;
       if (repository !== undefined && commit !== undefined)
-        await closeReplaced(deps, { repository, commit, by: appliedBy, atMs });
+        await closeReplacedProposals(deps, { repository, commit, by: appliedBy, atMs });
       for (const { id: name, step } of rotations) {
         await rotateAuthority(deps, caller.principal, { name, step }, caller.call);
-        noteChange({ verb: 'create', objectRef: { resource: 'authorities', name, subresource: 'rotate' } });
+        recordAuditChange({
+          verb: 'create',
+          objectRef: { resource: 'authorities', name, subresource: 'rotate' },
+        });
       }
     },
   };
 }
 
 function missingApprovalsError(
-  { protection, approvals, approvedBy }: Need,
+  { protection, approvals, approvedBy }: ApprovalRequirement,
   { approvals: givenApprovals }: Proposal,
   digest: string,
 ): ColonnadeError {
-  const requirement = `the protection ${protection.id} needs ${quantity(approvals, 'approval')}, and has ${approvedBy.length}`;
+  const requirement = `the protection ${protection.id} needs ${formatQuantity(approvals, 'approval')}, and has ${approvedBy.length}`;
   const staleApprovers = givenApprovals
     .filter((approval) => approval.digest !== digest)
-    .map(({ person }) => nameOf(person));
+    .map(({ person }) => getPersonName(person));
   const sentences = [requirement];
   if (staleApprovers.length > 0)
     sentences.push(`Approvals of an earlier plan no longer count (${staleApprovers.join(', ')})`);
@@ -109,7 +112,11 @@ function missingApprovalsError(
  * Returns the CA rotations in a proposal, after checking that the caller may run them. They run in crypto-kms, which
  * needs a grant from an admin.
  */
-async function requireRotations(deps: RotationParts, { mutations }: Content, { principal, call }: Caller) {
+async function requireRotations(
+  deps: RotationDeps,
+  { mutations }: ProposalContent,
+  { principal, call }: Caller,
+) {
   const rotations = mutations.filter((mutation) => mutation.kind === 'authority.rotate');
   for (const { id, step } of rotations) {
     requirePermission(principal.access.whole, 'key:write');

@@ -1,10 +1,15 @@
-import { type Finding, permissionsOf, quantity, type SignInSettings } from '@colonnade/contracts';
+import {
+  formatQuantity,
+  getRolePermissions,
+  type HealthFinding,
+  type SignInSettings,
+} from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, ProtectionRecord } from '@colonnade/estate-store';
 import { API_TOKEN_PREFIX, CI_PREFIX } from '@colonnade/identity';
-import { isLive, isSignIn } from '../auth/api-token.ts';
-import { holderOf } from '../auth/person.ts';
+import { isSignIn, isTokenLive } from '../auth/api-token.ts';
+import { getTokenHolder } from '../auth/person.ts';
 import type { Person } from './people.ts';
-import { mayApprove } from './plan.ts';
+import { canApprove } from './plan.ts';
 
 type Issuers = { signInSettings: SignInSettings | undefined; hasBearerTokens: boolean };
 
@@ -16,14 +21,14 @@ type Issuers = { signInSettings: SignInSettings | undefined; hasBearerTokens: bo
 export async function findStuckProtections(
   store: Pick<EstateStore, 'listProtections' | 'listTokens'>,
   issuers: Issuers,
-): Promise<Finding[]> {
+): Promise<HealthFinding[]> {
   const protections = await store.listProtections();
   const tokens = protections.length === 0 ? [] : await store.listTokens();
-  return protections.flatMap((protection): Finding[] => {
+  return protections.flatMap((protection): HealthFinding[] => {
     const { id, approvals } = protection;
     const usable = countApprovers(protection, tokens, issuers);
     if (usable >= approvals) return [];
-    const title = `The protection ${id} needs ${quantity(approvals, 'approval')}, but has ${quantity(usable, 'usable approver')}`;
+    const title = `The protection ${id} needs ${formatQuantity(approvals, 'approval')}, but has ${formatQuantity(usable, 'usable approver')}`;
     const requirement =
       issuers.signInSettings?.people === undefined
         ? 'An approver needs a valid token that can read the whole estate, and that is older than the protection or listed with --token'
@@ -45,10 +50,14 @@ function countApprovers(
   if (hasBearerTokens) return approvers.length;
   const people: Person[] = [];
   for (const token of tokens) {
-    if (isSignIn(token) || !isLive(token, Date.now()) || !permissionsOf(token.roles).has('estate:read'))
+    if (
+      isSignIn(token) ||
+      !isTokenLive(token, Date.now()) ||
+      !getRolePermissions(token.roles).has('estate:read')
+    )
       continue;
-    const holder = holderOf(token);
-    if (mayApprove(protection, people, holder)) people.push(holder);
+    const holder = getTokenHolder(token);
+    if (canApprove(protection, people, holder)) people.push(holder);
   }
   const jobs = signInSettings?.ci.filter(({ name }) => approvers.includes(CI_PREFIX + name)) ?? [];
   return people.length + jobs.length;

@@ -1,8 +1,8 @@
 // Tells a reviewer what a change to a protection does to the minions that it covers.
-import { quantity } from '@colonnade/contracts';
+import { formatQuantity } from '@colonnade/contracts';
 import type { EstateStore, ProtectionRecord } from '@colonnade/estate-store';
-import { everyRow } from '../estate/estate.ts';
-import { keyOf } from '../minions/reach.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 
 type Store = Pick<EstateStore, 'listMinions' | 'getBranch'>;
 type Coverage = Pick<ProtectionRecord, 'collection' | 'via'> | undefined;
@@ -10,7 +10,7 @@ type Coverage = Pick<ProtectionRecord, 'collection' | 'via'> | undefined;
 const MAX_LISTED_MINIONS = 10;
 
 /** `before` is undefined for a new protection, and `after` for a deleted one. */
-export async function notesOnCoverage(
+export async function describeCoverageChange(
   store: Store,
   id: string,
   before: Coverage,
@@ -31,7 +31,7 @@ export async function notesOnCoverage(
     const loss =
       uncovered.length === 0
         ? ''
-        : ` ${quantity(uncovered.length, 'minion')} will lose this protection: ${minionList}.`;
+        : ` ${formatQuantity(uncovered.length, 'minion')} will lose this protection: ${minionList}.`;
     notes.push(`The protection ${id} will ${change}.${loss}`);
   }
   if (after?.via !== undefined && after.via !== before?.via)
@@ -43,7 +43,7 @@ async function findUncoveredMinions(store: Store, before: Coverage, after: Cover
   if (after !== undefined && after.collection === undefined) return [];
   const branches = new Map<string, string[]>();
   const uncovered: string[] = [];
-  for await (const minion of everyRow((page) => store.listMinions({}, page))) {
+  for await (const minion of iterateRows((page) => store.listMinions({}, page))) {
     for (const id of minion.collections)
       if (!branches.has(id))
         branches.set(
@@ -54,7 +54,7 @@ async function findUncoveredMinions(store: Store, before: Coverage, after: Cover
     const isCovered = (coverage: Coverage) =>
       coverage !== undefined &&
       (coverage.collection === undefined || ancestorIds.includes(coverage.collection));
-    if (isCovered(before) && !isCovered(after)) uncovered.push(keyOf(minion));
+    if (isCovered(before) && !isCovered(after)) uncovered.push(formatMinionKey(minion));
   }
   return uncovered;
 }

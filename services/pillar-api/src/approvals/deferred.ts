@@ -1,23 +1,23 @@
 // A step that needs a grant for crypto-kms runs when its proposal is applied, with the grant of whoever applies it.
 // Until then, the proposal holds a placeholder mutation that names the step.
-import { type Call, ColonnadeError } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError } from '@colonnade/contracts';
 import {
-  type Deferred,
+  type DeferredStep,
   type DeferredUnseal,
-  deferredOf,
+  getDeferredStep,
   type Mutation,
   type PillarRecord,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, requirePermission } from '../auth/rights.ts';
-import { newValueOf, pidOf, withFinalValue } from '../effects/mutated.ts';
+import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { getExistingPid, getNewValue, withFinalValue } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change } from '../estate/pipeline-types.ts';
+import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
 import { moveSecrets, readMoveSources } from '../secrets/outlines/move.ts';
 import { unsealValue } from '../secrets/unseal.ts';
 
-type Caller = { principal: Principal; call: Call };
+type Caller = { principal: Principal; call: CallContext };
 type Deps = { store: Estate['store']; kms: Kms };
 
 /** Returns the mutation that replaces a placeholder. */
@@ -25,12 +25,12 @@ async function runStep(
   deps: Deps,
   caller: Caller,
   mutation: Mutation,
-  deferred: Deferred,
+  deferred: DeferredStep,
 ): Promise<Mutation> {
   if (deferred.step === 'move') {
     const hint = 'this proposal moves secrets, so ask someone who has that permission to apply it';
     requirePermission(caller.principal.access.whole, 'secret:reveal', hint);
-    return withFinalValue(mutation, await moveSecrets(deps, caller, deferred, newValueOf(mutation)));
+    return withFinalValue(mutation, await moveSecrets(deps, caller, deferred, getNewValue(mutation)));
   }
   const pillar = await requireRevealablePillar(deps.store, caller.principal, mutation, deferred);
   const { pid, tick: expectTick } = pillar;
@@ -47,15 +47,15 @@ async function runStep(
  * again.
  * @throws ColonnadeError `forbidden` | `precondition_failed` | whatever a step throws
  */
-export async function runDeferred(
+export async function runDeferredSteps(
   { estate, kms }: { estate: Estate; kms: Kms },
-  change: Change,
+  change: ChangeRequest,
   caller: Caller,
-): Promise<Change> {
-  if (!change.mutations.some(deferredOf)) return change;
+): Promise<ChangeRequest> {
+  if (!change.mutations.some(getDeferredStep)) return change;
   const mutations: Mutation[] = [];
   for (const mutation of change.mutations) {
-    const deferred = deferredOf(mutation);
+    const deferred = getDeferredStep(mutation);
     mutations.push(
       deferred === undefined
         ? mutation
@@ -66,14 +66,14 @@ export async function runDeferred(
 }
 
 /** Whether the caller could run all deferred steps now. */
-export async function mayRunDeferred(
+export async function canRunDeferredSteps(
   store: Estate['store'],
   principal: Principal,
   mutations: readonly Mutation[],
 ): Promise<boolean> {
   try {
     for (const mutation of mutations) {
-      const deferred = deferredOf(mutation);
+      const deferred = getDeferredStep(mutation);
       if (deferred?.step === 'move') await readMoveSources(store, principal, deferred);
       else if (deferred !== undefined) await requireRevealablePillar(store, principal, mutation, deferred);
     }
@@ -90,13 +90,13 @@ async function requireRevealablePillar(
   mutation: Mutation,
   { tick }: DeferredUnseal,
 ): Promise<PillarRecord> {
-  const pillar = await store.getPillar(pidOf(mutation) ?? '');
+  const pillar = await store.getPillar(getExistingPid(mutation) ?? '');
   if (pillar?.tick !== tick) {
     const message =
       'the secret has changed since the proposal was made; close the proposal and propose again';
     throw new ColonnadeError('precondition_failed', message, { reason: 'outdated' });
   }
   const hint = 'applying this proposal decrypts a secret, so ask its author or an approver who may reveal it';
-  await requireOn(principal, 'secret:reveal', pillar, hint);
+  await requirePermissionOn(principal, 'secret:reveal', pillar, hint);
   return pillar;
 }

@@ -1,13 +1,13 @@
 // A rename or a move deletes one minion and writes another, so the pipeline compares only the new one, with a blank.
 // Checks and approvals rely on that comparison. This one is only shown.
 import { type Compatibility, type Effects, LIMITS, minionEnv } from '@colonnade/contracts';
-import { type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
+import { getExplicitCollections, type MinionRecord, type Mutation } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
-import { ofKind, type RecordChange } from '../estate/pipeline-types.ts';
-import { findRuled } from '../minions/membership/settle.ts';
-import { keyOf } from '../minions/reach.ts';
+import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { findRuleMemberships } from '../minions/membership/settle.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 
 type Store = Estate['store'];
 
@@ -24,7 +24,7 @@ export async function withDeparture(
   effects: Effects,
   compatibility: Compatibility,
 ): Promise<{ effects: Effects; notes: string[] }> {
-  const minions = ofKind(records, 'minion');
+  const minions = filterByKind(records, 'minion');
   const departed = minions.find(({ after }) => after === undefined)?.before;
   if (departed === undefined) return { effects, notes: [] };
   const { before: replaced, after: successor } = minions.find(({ after }) => after !== undefined) ?? {};
@@ -49,7 +49,7 @@ async function simulateMove(
   successor: MinionRecord,
 ): Promise<SimulatedDeparture> {
   const { master, id } = departed;
-  const mutations = [buildMinionPut(departed, namedCollections(successor), successor.byRule ?? [])];
+  const mutations = [buildMinionPut(departed, getExplicitCollections(successor), successor.byRule ?? [])];
   const destination = await store.getMaster(successor.master);
   if (destination)
     mutations.push({ kind: 'master.put', expect: undefined, record: { ...destination, id: master } });
@@ -60,18 +60,18 @@ async function simulateMove(
       expect: undefined,
       record: { master, id, facts: inventory.facts },
     });
-  const note = `The effects on ${keyOf(departed)} compare its current pillar with the one that it will get as ${keyOf(successor)}.`;
+  const note = `The effects on ${formatMinionKey(departed)} compare its current pillar with the one that it will get as ${formatMinionKey(successor)}.`;
   return { mutations, notes: [note] };
 }
 
 async function simulateDeletion(store: Store, departed: MinionRecord): Promise<SimulatedDeparture> {
   const { master, id } = departed;
   if ((await store.getMaster(master))?.onUnknownMinion === 'refuse') {
-    const note = `${master} refuses unregistered minions, so ${keyOf(departed)} also loses all the pillars that the effects do not list.`;
+    const note = `${master} refuses unregistered minions, so ${formatMinionKey(departed)} also loses all the pillars that the effects do not list.`;
     return { mutations: [buildMinionPut(departed, [], [])], notes: [note] };
   }
-  const note = `If ${keyOf(departed)} asks for its pillar again, it is registered as a new minion without an inventory. The effects compare its current pillar with that one.`;
-  const byRule = await findRuled(store, { master, id, facts: undefined });
+  const note = `If ${formatMinionKey(departed)} asks for its pillar again, it is registered as a new minion without an inventory. The effects compare its current pillar with that one.`;
+  const byRule = await findRuleMemberships(store, { master, id, facts: undefined });
   return { mutations: [buildMinionPut(departed, [], byRule)], notes: [note] };
 }
 

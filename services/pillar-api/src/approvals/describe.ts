@@ -1,26 +1,26 @@
 import {
   type ChangeRow,
   type Compatibility,
-  nameScope,
+  formatFileScope,
   type ProposalRow,
   readOutline,
   SECRET_MASK,
 } from '@colonnade/contracts';
-import { type EstateStore, namedCollections, type PillarDraft } from '@colonnade/estate-store';
-import { canonicalText, fromPlain, type Value } from '@colonnade/value';
-import { outlineOf, parsePath, writeReference } from '@colonnade/value/outline';
-import { nameEnv } from '../estate/name-env.ts';
+import { type EstateStore, getExplicitCollections, type PillarDraft } from '@colonnade/estate-store';
+import { fromPlain, stringifyCanonical, type Value } from '@colonnade/value';
+import { formatReference, parsePath, valueToOutline } from '@colonnade/value/outline';
+import { describePillarenv } from '../estate/name-env.ts';
 import type { PillarChange, RecordChange } from '../estate/pipeline-types.ts';
-import { schemaForm } from '../estate/schema-form.ts';
-import { type Compared, changeRows, moveRow } from '../git/change-rows.ts';
-import { collectionForm, pillarForm } from '../git/file-form.ts';
-import { findReplacedSecrets, type Replaced } from '../git/replaced-secrets.ts';
-import { keyOf } from '../minions/reach.ts';
+import { toSchemaForm } from '../estate/schema-form.ts';
+import { buildChangeRows, buildMoveRow, type ComparedRecord } from '../git/change-rows.ts';
+import { toCollectionForm, toPillarForm } from '../git/file-form.ts';
+import { findReplacedSecrets, type ReplacedSecret } from '../git/replaced-secrets.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 
 type Store = Pick<EstateStore, 'getVersion'>;
 
 /** `isSecret` is true if the change may give the record's secrets new values. */
-type DescribedChange = Compared & { isSecret?: boolean; replaced?: readonly Replaced[] };
+type DescribedChange = ComparedRecord & { isSecret?: boolean; replaced?: readonly ReplacedSecret[] };
 
 /** Describes changed records. Values are shown in their file form, so they contain no secrets. */
 export async function describeChanges(
@@ -42,7 +42,7 @@ export async function describeChanges(
 function buildRows(change: DescribedChange): ChangeRow[] {
   const { kind, scope, name, isSecret = false } = change;
   const rows = buildVisibleRows(change);
-  const path = name === undefined ? '' : writeReference(name, []);
+  const path = name === undefined ? '' : formatReference(name, []);
   const mayHideChange = isSecret && rows.every(({ secret }) => !secret);
   return rows.length === 0 || mayHideChange
     ? [...rows, { op: 'update', kind, scope, path, secret: isSecret }]
@@ -52,7 +52,7 @@ function buildRows(change: DescribedChange): ChangeRow[] {
 function buildVisibleRows({ replaced = [], ...compared }: DescribedChange): ChangeRow[] {
   const { kind, scope } = compared;
   return [
-    ...changeRows(compared),
+    ...buildChangeRows(compared),
     ...replaced.map(
       (replacement): ChangeRow => ({ op: 'update', kind, scope, ...replacement, secret: true }),
     ),
@@ -75,8 +75,8 @@ async function describeWithVerb(
     return describePillar(before, after, compatibility).map(withVerb(verb));
   }
   if (deferred?.step !== 'unseal' || before === undefined) return describePillar(before, after);
-  const path = `${writeReference(before.name, parsePath(deferred.field ?? ''))} (${deferred.step})`;
-  return [{ op: 'update', kind: 'pillar', scope: nameEnv(before.pillarenv), path, secret: true }];
+  const path = `${formatReference(before.name, parsePath(deferred.field ?? ''))} (${deferred.step})`;
+  return [{ op: 'update', kind: 'pillar', scope: describePillarenv(before.pillarenv), path, secret: true }];
 }
 
 /** `before` is undefined for a new pillar, and `after` for a deleted one. */
@@ -87,11 +87,11 @@ export function describePillar(
 ): ProposalRow[] {
   const pillar = after ?? before;
   if (pillar === undefined) return [];
-  const [previous, current] = [before && pillarForm(before), after && pillarForm(after)];
-  const isSecret = before !== undefined && after !== undefined && hasOtherSecrets(before, after);
+  const [previous, current] = [before && toPillarForm(before), after && toPillarForm(after)];
+  const isSecret = before !== undefined && after !== undefined && hasChangedSecrets(before, after);
   const change: DescribedChange = {
     kind: 'pillar',
-    scope: nameEnv(pillar.pillarenv),
+    scope: describePillarenv(pillar.pillarenv),
     name: pillar.name,
     before: previous?.form,
     after: current?.form,
@@ -103,15 +103,15 @@ export function describePillar(
     // The two values would not show that a secret was replaced, or that the pillar is no longer hidden.
     const extraRows = buildVisibleRows({ ...change, before: change.after });
     // If the diff masks a value that is becoming secret, the deletion must not show it.
-    const isMasked = changeRows(change).some((row) => row.before === SECRET_MASK);
+    const isMasked = buildChangeRows(change).some((row) => row.before === SECRET_MASK);
     const deletionRows = describePillar(before, undefined).map((row) =>
       isMasked ? { ...row, before: SECRET_MASK } : row,
     );
     return [...deletionRows, ...describePillar(undefined, after), ...extraRows];
   }
   // A move encrypts a whole secret again, so another ciphertext doesn't mean another value.
-  const from = { scope: nameEnv(before.pillarenv), name: before.name };
-  return [moveRow(change, from), ...buildVisibleRows(change)];
+  const from = { scope: describePillarenv(before.pillarenv), name: before.name };
+  return [buildMoveRow(change, from), ...buildVisibleRows(change)];
 }
 
 function isMoved(before: PillarDraft, after: PillarDraft): boolean {
@@ -119,18 +119,18 @@ function isMoved(before: PillarDraft, after: PillarDraft): boolean {
 }
 
 /** Whether the pillar's secrets have changed. Fields are compared by ID, which changes whenever the value does. */
-export function hasOtherSecrets(before: PillarDraft | undefined, after: PillarDraft): boolean {
+export function hasChangedSecrets(before: PillarDraft | undefined, after: PillarDraft): boolean {
   const fingerprintSecrets = ({ value, isSecret }: PillarDraft) =>
     readOutline(value)
       ?.sealed.map(({ id }) => id)
       .sort()
-      .join() ?? (isSecret ? canonicalText(value) : '');
+      .join() ?? (isSecret ? stringifyCanonical(value) : '');
   return (before === undefined ? '' : fingerprintSecrets(before)) !== fingerprintSecrets(after);
 }
 
 function compareRecord(record: RecordChange): DescribedChange {
   const { kind, id, master } = record;
-  const scope = `${kind === 'inventory' ? 'inventory of' : kind} ${master === undefined ? id : keyOf({ master, id })}`;
+  const scope = `${kind === 'inventory' ? 'inventory of' : kind} ${master === undefined ? id : formatMinionKey({ master, id })}`;
   const compareWith = <R>(
     { before, after }: { before: R | undefined; after: R | undefined },
     toValue: (side: R) => Value,
@@ -146,13 +146,17 @@ function compareRecord(record: RecordChange): DescribedChange {
     case 'schema': {
       const { collectionId, name } = record.after ?? record.before ?? {};
       const schemaScope =
-        collectionId === undefined ? 'base' : nameScope({ kind: 'collection', id: collectionId });
-      return { ...compareWith(record, (side) => outlineOf(schemaForm(side))), scope: schemaScope, name };
+        collectionId === undefined ? 'base' : formatFileScope({ kind: 'collection', id: collectionId });
+      return {
+        ...compareWith(record, (side) => valueToOutline(toSchemaForm(side))),
+        scope: schemaScope,
+        name,
+      };
     }
     case 'collection':
-      return compareWith(record, collectionForm);
+      return compareWith(record, toCollectionForm);
     case 'minion':
-      return compareWith(record, (side) => [...namedCollections(side)]);
+      return compareWith(record, (side) => [...getExplicitCollections(side)]);
     case 'repository':
       return compareFields('owns', 'trusts');
     case 'protection':

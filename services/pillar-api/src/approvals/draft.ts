@@ -6,29 +6,29 @@ import {
   type ProposalRow,
   type ProposalState,
 } from '@colonnade/contracts';
-import { type Mutation, type ProtectionRecord, writeProposed } from '@colonnade/estate-store';
-import { canonicalBytes } from '@colonnade/value';
-import { pidOf } from '../effects/mutated.ts';
+import { type Mutation, type ProtectionRecord, serializeProposedWrite } from '@colonnade/estate-store';
+import { toCanonicalBytes } from '@colonnade/value';
+import { getExistingPid } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Offered } from '../estate/pipeline-types.ts';
+import type { ProposableWrite } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { currentReason } from '../estate/reasons.ts';
+import { getCurrentReason } from '../estate/reasons.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
-import { findOffer } from '../git/offered-secrets.ts';
-import { describeOutdated } from './outdated.ts';
-import { nameOf, type Person } from './people.ts';
-import { newProposalId, type Proposal, putProposal } from './proposal.ts';
-import { close } from './upkeep.ts';
-import { traceOf } from './written.ts';
+import { findSecretOffer } from '../git/offered-secrets.ts';
+import { describeChangesFromBase } from './outdated.ts';
+import { getPersonName, type Person } from './people.ts';
+import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
+import { closeProposal } from './upkeep.ts';
+import { buildProposalTrace } from './written.ts';
 
-export type DraftParts = Pick<Estate, 'store' | 'write'> & {
+export type DraftDeps = Pick<Estate, 'store' | 'write'> & {
   config: { compatibility: Compatibility };
   /** Whether a pillar-api from before 0.4.0 is running, which could not compute a newer digest. */
   hasOlderApi(): Promise<boolean>;
 };
 
-type ProposalDraft = Offered & {
+type ProposalDraft = ProposableWrite & {
   author: Person;
   protections: readonly ProtectionRecord[];
   skipped?: readonly string[];
@@ -38,7 +38,7 @@ type ProposalDraft = Offered & {
 /** The maximum number of changes that a proposal still lists after its values are dropped. */
 const MAX_LISTED_CHANGES = 100;
 
-export function nameChanges(
+export function summarizeChanges(
   rows: readonly ProposalRow[],
   omittedCount = 0,
 ): Pick<Proposal, 'changes' | 'changesMore' | 'moves'> {
@@ -61,15 +61,15 @@ export function draftProposal(
   return {
     id: newProposalId(createdAtMs),
     state,
-    pids: mutations.flatMap((mutation) => pidOf(mutation) ?? []),
+    pids: mutations.flatMap((mutation) => getExistingPid(mutation) ?? []),
     tick: 0,
-    reason: currentReason() ?? `Apply ${commit}`,
+    reason: getCurrentReason() ?? `Apply ${commit}`,
     author,
     createdAtMs,
     expiresAtMs: createdAtMs + LIMITS.proposalMs,
     protections,
-    ...nameChanges(rows, more),
-    trace: traceOf(mutations, rows, draft.skipped),
+    ...summarizeChanges(rows, more),
+    trace: buildProposalTrace(mutations, rows, draft.skipped),
     approvals: [],
     repository: repository?.id,
     commit,
@@ -83,21 +83,21 @@ export function draftProposal(
  * Stores a write as a proposal. A repeated `apply` gets its existing open proposal back.
  * @throws ColonnadeError `too_large` | `unprocessable` | `conflict` | any store error
  */
-export async function propose(deps: DraftParts, draft: ProposalDraft): Promise<Proposal> {
+export async function createProposal(deps: DraftDeps, draft: ProposalDraft): Promise<Proposal> {
   const { store, write } = deps;
   const since = (await deps.hasOlderApi()) ? undefined : (await readChanges(store)).clock.tick;
-  const by = nameOf(draft.author);
+  const by = getPersonName(draft.author);
   const mutations = await pinVersions(store, draft.content.mutations);
-  const text = writeProposed({ ...draft.content, mutations });
+  const text = serializeProposedWrite({ ...draft.content, mutations });
   // Compare with the pinned versions, because a scheduled rotation may already have replaced one.
-  const rows = await describeOutdated(
+  const rows = await describeChangesFromBase(
     store,
     { ...draft.content, mutations },
     true,
     deps.config.compatibility,
   );
-  checkReadable(draft, text, rows);
-  const offer = await findOffer(store, mutations);
+  assertReviewable(draft, text, rows);
+  const offer = await findSecretOffer(store, mutations);
   const sealed = offer && (await store.listRepositories()).length > 0 ? offer : undefined;
   const isForGit = draft.isForGit || undefined;
   if (isForGit && sealed === undefined) {
@@ -108,19 +108,22 @@ export async function propose(deps: DraftParts, draft: ProposalDraft): Promise<P
   }
   const proposal = { ...draftProposal(draft, rows, 'open'), since, sealed, isForGit };
   const ownProposals = (await readOpenProposals(store)).filter(
-    ({ author, expiresAtMs }) => nameOf(author) === by && expiresAtMs > Date.now(),
+    ({ author, expiresAtMs }) => getPersonName(author) === by && expiresAtMs > Date.now(),
   );
   const duplicate = ownProposals.find(
     ({ repository, commit }) => commit && commit === proposal.commit && repository === proposal.repository,
   );
   if (duplicate !== undefined && duplicate.planned === proposal.planned) return duplicate;
   if (duplicate !== undefined) {
-    await close(deps, duplicate, by, `replaced by ${proposal.id}`);
+    await closeProposal(deps, duplicate, by, `replaced by ${proposal.id}`);
   } else if (ownProposals.length >= LIMITS.proposalsPerAuthor) {
     const message = `you have ${LIMITS.proposalsPerAuthor} open proposals: close one first`;
     throw new ColonnadeError('conflict', message, { field: 'propose' });
   }
-  const { clock } = await write({ by, ...putProposal(proposal, { type: 'proposal.created', by }, text) });
+  const { clock } = await write({
+    by,
+    ...buildProposalWrite(proposal, { type: 'proposal.created', by }, text),
+  });
   return { ...proposal, tick: clock.tick };
 }
 
@@ -128,8 +131,8 @@ export async function propose(deps: DraftParts, draft: ProposalDraft): Promise<P
  * Refuses a proposal that an approver could not review in full.
  * @throws ColonnadeError `too_large` | `unprocessable`
  */
-export function checkReadable(
-  { records, more }: Pick<Offered, 'records' | 'more'>,
+export function assertReviewable(
+  { records, more }: Pick<ProposableWrite, 'records' | 'more'>,
   text: string,
   rows: readonly ChangeRow[],
 ): void {
@@ -138,7 +141,7 @@ export function checkReadable(
       'a proposal cannot contain tasks, templates or services. Nothing was written: import them separately';
     throw new ColonnadeError('unprocessable', message, { field: 'propose' });
   }
-  const replacedBytes = rows.reduce((sum, { before = null }) => sum + canonicalBytes(before).length, 0);
+  const replacedBytes = rows.reduce((sum, { before = null }) => sum + toCanonicalBytes(before).length, 0);
   const bytes = Math.max(Buffer.byteLength(text), replacedBytes);
   if (more === 0 && bytes <= LIMITS.proposalBytes && rows.length <= LIMITS.proposalRows) return;
   const limits = `${LIMITS.proposalChanges} records, ${LIMITS.proposalRows} fields and ${LIMITS.proposalBytes / 2 ** 20} MiB`;

@@ -1,15 +1,15 @@
 import { isDeepStrictEqual } from 'node:util';
-import { ColonnadeError, type Finding } from '@colonnade/contracts';
+import { ColonnadeError, type HealthFinding } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion, ProtectionRecord } from '@colonnade/estate-store';
-import { everyRow } from '../estate/estate.ts';
-import { readProposal } from '../estate/stored-proposals.ts';
-import { nameOf } from './people.ts';
-import { idPrefixAt, isWaiting, type Proposal, unacknowledged } from './proposal.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { parseProposal } from '../estate/stored-proposals.ts';
+import { getPersonName } from './people.ts';
+import { isWaiting, listUnacknowledgedProtections, type Proposal, toProposalIdPrefix } from './proposal.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
 
 /** `awaits` is the ID of an unacknowledged emergency change whose additions were left out. */
-export type Reviewed = ProtectionRecord & { awaits?: string };
+export type ReviewedProtection = ProtectionRecord & { awaits?: string };
 
 /** A proposal's ID comes from the clock of another host, which may be behind by this much. */
 const CLOCK_SKEW_MS = 86_400_000;
@@ -21,10 +21,10 @@ const CLOCK_SKEW_MS = 86_400_000;
 export function createEmergencyReader(estate: { store: Store }): () => Promise<Proposal[]> {
   let from = '';
   return async () => {
-    const recent = idPrefixAt(Date.now() - CLOCK_SKEW_MS);
+    const recent = toProposalIdPrefix(Date.now() - CLOCK_SKEW_MS);
     const emergencies = await Array.fromAsync(
-      everyRow((page) => estate.store.listProposals('overridden', { ...page, from })),
-      readProposal,
+      iterateRows((page) => estate.store.listProposals('overridden', { ...page, from })),
+      parseProposal,
     );
     const oldest = emergencies.findLast(isWaiting)?.id ?? recent;
     from = [oldest, recent].sort()[0] ?? recent;
@@ -41,17 +41,17 @@ export async function readEmergencyIds(
   versions: readonly Pick<PillarVersion, 'updatedAtMs'>[],
 ): Promise<Map<number, string>> {
   const oldestMs = Math.min(Date.now(), ...versions.map((version) => version.updatedAtMs));
-  const from = idPrefixAt(oldestMs - CLOCK_SKEW_MS);
+  const from = toProposalIdPrefix(oldestMs - CLOCK_SKEW_MS);
   const ids = new Map<number, string>();
-  for await (const record of everyRow((page) => store.listProposals('overridden', { ...page, from }))) {
-    const { id, tick, writtenTick = tick } = readProposal(record);
+  for await (const record of iterateRows((page) => store.listProposals('overridden', { ...page, from }))) {
+    const { id, tick, writtenTick = tick } = parseProposal(record);
     ids.set(writtenTick, id);
   }
   return ids;
 }
 
 /** Returns a function that reports the unacknowledged emergency changes. It throws ColonnadeError `unavailable`. */
-export function createEmergencySearch(store: Store): () => Promise<Finding[]> {
+export function createEmergencyCheck(store: Store): () => Promise<HealthFinding[]> {
   const read = createEmergencyReader({ store });
   return async () => toFindings(await read());
 }
@@ -60,10 +60,13 @@ export function createEmergencySearch(store: Store): () => Promise<Finding[]> {
  * Returns a protection without the approvers and tokens that unacknowledged emergency changes have added to it.
  * Otherwise one emergency would let an admin approve and acknowledge everything that follows.
  */
-export function asReviewed(protection: ProtectionRecord, emergencies: readonly Proposal[]): Reviewed {
-  let reviewed: Reviewed = protection;
+export function toReviewedProtection(
+  protection: ProtectionRecord,
+  emergencies: readonly Proposal[],
+): ReviewedProtection {
+  let reviewed: ReviewedProtection = protection;
   for (const emergency of emergencies) {
-    const previous = unacknowledged(emergency).find(({ id }) => id === protection.id);
+    const previous = listUnacknowledgedProtections(emergency).find(({ id }) => id === protection.id);
     if (previous === undefined || previous.tick >= protection.tick) continue;
     if (!emergency.changes.some(({ scope }) => scope === `protection ${previous.id}`)) continue;
     const approvers = reviewed.approvers.filter((name) => previous.approvers.includes(name));
@@ -82,7 +85,7 @@ export function asReviewed(protection: ProtectionRecord, emergencies: readonly P
  */
 export function requireAcknowledged(pid: string, emergencies: readonly Proposal[]): void {
   const unreviewed = emergencies.find(
-    (emergency) => unacknowledged(emergency).length > 0 && emergency.trace?.pids.includes(pid),
+    (emergency) => listUnacknowledgedProtections(emergency).length > 0 && emergency.trace?.pids.includes(pid),
   );
   if (unreviewed === undefined) return;
   throw new ColonnadeError(
@@ -91,12 +94,12 @@ export function requireAcknowledged(pid: string, emergencies: readonly Proposal[
   );
 }
 
-function toFindings(emergencies: readonly Proposal[]): Finding[] {
+function toFindings(emergencies: readonly Proposal[]): HealthFinding[] {
   return emergencies.map((proposal) => {
     const { id, author, reason } = proposal;
-    const protections = unacknowledged(proposal).map((protection) => protection.id);
+    const protections = listUnacknowledgedProtections(proposal).map((protection) => protection.id);
     const reviewer = protections.length === 0 ? 'An admin' : `An approver of ${protections.join(' and of ')}`;
-    const title = `${nameOf(author)} made an emergency change: ${reason}`;
+    const title = `${getPersonName(author)} made an emergency change: ${reason}`;
     const detail = `${reviewer} must review it with "colonnade proposal get ${id}" and then run "colonnade proposal acknowledge ${id}".`;
     return { check: 'emergency', about: id, problem: { urgency: 'soon', title, detail, proposal: id } };
   });

@@ -3,34 +3,34 @@
 import { createHash, hash } from 'node:crypto';
 import { type Compatibility, type Effects, LIMITS, minionEnv, startCall } from '@colonnade/contracts';
 import {
+  getExplicitCollections,
   joinMemberships,
   type MinionRecord,
-  namedCollections,
   type ProtectionRecord,
 } from '@colonnade/estate-store';
-import { ruleHolds } from '@colonnade/merge';
+import { matchesRule } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
-import { type Both, both, type Outcome as Compared } from '../effects/compare.ts';
-import { identifyRow } from '../effects/coverage.ts';
-import { findWholePillars, type Watch, type WatchedChange } from '../effects/effects.ts';
-import { findReach, type Member } from '../effects/members.ts';
-import { minionKeyOf, pidOf } from '../effects/mutated.ts';
-import { type EstateChange, readMinions } from '../effects/read-change.ts';
+import { type BeforeAfter, type PillarComparison as Compared, mapBeforeAfter } from '../effects/compare.ts';
+import { getEffectRowKey } from '../effects/coverage.ts';
+import { findWholePillars, type WatchedChange, type WatcherFactory } from '../effects/effects.ts';
+import { type ComparedMinion, findReach } from '../effects/members.ts';
+import { getExistingPid, getMutatedMinionKey } from '../effects/mutated.ts';
+import { type EstateDiff, readMinions } from '../effects/read-change.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import { createTally, MINIONS_NAMED } from '../effects/tally.ts';
+import { createEffectsTally, MAX_LISTED_MINIONS } from '../effects/tally.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Outcome } from '../estate/pipeline-types.ts';
+import type { ChangeOutcome, ChangeRequest } from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
-import { readRule } from '../minions/membership/rule.ts';
-import { keyOf } from '../minions/reach.ts';
-import { withRuled } from '../pipeline/evaluate.ts';
+import { parseRule } from '../minions/membership/rule.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { withRuleMemberships } from '../pipeline/evaluate.ts';
 import { movesMinions } from '../pipeline/records.ts';
 import { withDeparture } from './departure.ts';
 import { findGains } from './gains.ts';
 import { createMembershipNotes } from './membership-notes.ts';
 import { createSecretIds } from './secret-ids.ts';
 
-export type Facts = {
+export type ApprovalFacts = {
   /**
    * Identifies the exact effects on protected minions, the scopes and tasks that they gain, and the whole pillars of
    * those that become protected.
@@ -64,18 +64,18 @@ type Row = Effects['changes'][number];
  */
 export async function previewFacts(
   { estate, references, kms, config }: Deps,
-  change: Change,
+  change: ChangeRequest,
   since: number,
-): Promise<{ outcome: Outcome; facts: Facts }> {
+): Promise<{ outcome: ChangeOutcome; facts: ApprovalFacts }> {
   const { store } = estate;
   const protections = await store.listProtections();
   const deleted = await readDeletedMinions(store, since);
-  const secretIds = createSecretIds(store, since, new Set(change.mutations.map(pidOf)), () =>
+  const secretIds = createSecretIds(store, since, new Set(change.mutations.map(getExistingPid)), () =>
     kms.listAuthorities(startCall(config.requestBudgetMs)),
   );
   const [changed, entering] = [createLedger(), createLedger()];
   const createWatch =
-    (ledger: Ledger, wants: (covering: Both<readonly string[]>) => boolean): Watch =>
+    (ledger: Ledger, wants: (covering: BeforeAfter<readonly string[]>) => boolean): WatcherFactory =>
     (estateChange) => {
       const listCovering = createProtectionLookup(protections, estateChange);
       const future = ledger === changed ? buildFutureMembers(estateChange) : [];
@@ -94,7 +94,7 @@ export async function previewFacts(
     watch: (estateChange) => ({ ...watch(estateChange), addUnlisted: unlisted.add }),
   };
   const outcome = await estate.preview(watched);
-  const { mutations, records } = withRuled(outcome);
+  const { mutations, records } = withRuleMemberships(outcome);
   const unguarded: string[] = [];
   if (protections.length > 0 && records.some(({ kind }) => kind === 'minion' || kind === 'collection')) {
     const watchEntering = createWatch(entering, ([before, after]) =>
@@ -111,9 +111,9 @@ export async function previewFacts(
 
   // Read this last, so that a minion that changed during the comparison is not mistaken for a new one.
   const previousStates = await store.listFormerMinions(since);
-  const olderKeys = new Set(previousStates.filter(({ tick }) => tick <= since).map(keyOf));
+  const olderKeys = new Set(previousStates.filter(({ tick }) => tick <= since).map(formatMinionKey));
   // A minion that the change itself adds counts too, even if it has registered in the meantime.
-  const writtenKeys = new Set(change.mutations.map(minionKeyOf));
+  const writtenKeys = new Set(change.mutations.map(getMutatedMinionKey));
   const existed = (key: string, tick: number) => tick <= since || olderKeys.has(key) || writtenKeys.has(key);
   const [changedResult, enteringResult] = [changed.result(existed), entering.result(existed)];
   const gainedLines = [...(gains?.contents ?? []), ...formatMinionLines(gains?.minions ?? [], existed)];
@@ -153,7 +153,7 @@ type Ledger = ReturnType<typeof createLedger>;
 /** Records the distinct rows of the minions that it is given, and which minion has which. */
 function createLedger() {
   const [rows, paths, omitted] = [new Set<string>(), new Set<string>(), new Set<string>()];
-  const tally = createTally((path) => omitted.add(path));
+  const tally = createEffectsTally((path) => omitted.add(path));
   const minions: MinionRows[] = [];
   // Minions with the same layers share their outcomes.
   const hashes = new WeakMap<Compared, string>();
@@ -173,13 +173,13 @@ function createLedger() {
 
   return {
     add(
-      { minion, stored }: Member,
+      { minion, stored }: ComparedMinion,
       shownOutcomes: readonly Compared[],
       exactOutcomes: readonly Compared[],
     ): void {
       const joinedHashes = exactOutcomes.map(hashComparison).sort().join('');
       if (minion.id === '') return;
-      const key = keyOf(minion);
+      const key = formatMinionKey(minion);
       tally.add({ minion: key }, shownOutcomes);
       if (joinedHashes !== '')
         minions.push({ key, tick: stored?.tick ?? 0, rows: hash('sha256', joinedHashes) });
@@ -200,7 +200,7 @@ function getRowPath({ path }: Row): string {
 }
 
 /** Returns a function that lists the protections that cover a minion, before and after the change. */
-function createProtectionLookup(protections: readonly ProtectionRecord[], { fleets }: EstateChange) {
+function createProtectionLookup(protections: readonly ProtectionRecord[], { fleets }: EstateDiff) {
   const byCollection = Map.groupBy(protections, ({ collection }) => collection);
   const listCovering = (collections: readonly string[], side: 0 | 1) => {
     const covering = [...(byCollection.get(undefined) ?? [])];
@@ -209,7 +209,7 @@ function createProtectionLookup(protections: readonly ProtectionRecord[], { flee
         covering.push(...(byCollection.get(ancestor) ?? []));
     return covering.map(({ id }) => id);
   };
-  return ({ stored, collections }: Member): Both<readonly string[]> => [
+  return ({ stored, collections }: ComparedMinion): BeforeAfter<readonly string[]> => [
     stored === undefined ? [] : listCovering(collections[0], 0),
     listCovering(collections[1], 1),
   ];
@@ -219,8 +219,8 @@ function createProtectionLookup(protections: readonly ProtectionRecord[], { flee
  * A nameless member of each collection that the change can affect, so that the facts also cover a protected collection
  * that is still empty.
  */
-function buildFutureMembers(change: EstateChange): Member[] {
-  const [before, after] = both(change.fleets, ({ collections }) => collections);
+function buildFutureMembers(change: EstateDiff): ComparedMinion[] {
+  const [before, after] = mapBeforeAfter(change.fleets, ({ collections }) => collections);
   const scopes = [...change.pillars.removed, ...change.pillars.added].map(({ pillarenv }) => pillarenv);
   const reach = before === after ? findReach(change, scopes) : 'all';
   return [[], ...Array.from(reach === 'all' ? after.keys() : reach, (id) => [id])].map((collections) => {
@@ -231,7 +231,7 @@ function buildFutureMembers(change: EstateChange): Member[] {
 
 /** Returns the last state of each minion that existed at a tick and has been deleted since. */
 async function readDeletedMinions(store: Estate['store'], since: number): Promise<MinionRecord[]> {
-  const states = Map.groupBy(await store.listFormerMinions(since), keyOf);
+  const states = Map.groupBy(await store.listFormerMinions(since), formatMinionKey);
   const currentMinions = await readMinions(store, states.keys());
   return [...states].flatMap(([key, [first, ...later]]) =>
     first === undefined || first.tick > since || currentMinions.get(key) ? [] : (later.at(-1) ?? first),
@@ -239,14 +239,14 @@ async function readDeletedMinions(store: Estate['store'], since: number): Promis
 }
 
 /** A deleted minion's inventory is gone, so only the rules that change are evaluated again. */
-function toDeletedMember(stored: MinionRecord, { fleets }: EstateChange): Member {
-  const explicitCollections = namedCollections(stored);
+function toDeletedMember(stored: MinionRecord, { fleets }: EstateDiff): ComparedMinion {
+  const explicitCollections = getExplicitCollections(stored);
   const joins = ({ id, rule }: { id: string; rule?: string | undefined }) =>
     rule === fleets[0].collections.get(id)?.rule
       ? stored.byRule?.includes(id)
       : rule !== undefined &&
         !explicitCollections.includes(id) &&
-        ruleHolds(readRule(rule), { ...stored, facts: undefined });
+        matchesRule(parseRule(rule), { ...stored, facts: undefined });
   const byRule = [...fleets[1].collections.values()].filter(joins).map(({ id }) => id);
   const minion = { ...stored, ...joinMemberships(explicitCollections, byRule.sort(compareCodePoints)) };
   return { minion, stored, collections: [stored.collections, minion.collections] };
@@ -256,7 +256,7 @@ function toDeletedMember(stored: MinionRecord, { fleets }: EstateChange): Member
 function prioritizeEffects(first: Effects, all: Effects): Effects {
   const identifyBroken = ({ env, path, reason }: Effects['broken'][number]) =>
     JSON.stringify([env, path, reason]);
-  const changes = mergeRows(first.changes, all.changes, identifyRow);
+  const changes = mergeRows(first.changes, all.changes, getEffectRowKey);
   const broken = mergeRows(first.broken, all.broken, identifyBroken);
   const maxChanges = first.more ? first.changes.length : LIMITS.diffChanges;
   // The count of omitted names in `all` is left behind, because other rows are cut here.
@@ -278,7 +278,7 @@ function mergeRows<R extends { minions: string[] }>(first: R[], all: R[], identi
     others.delete(id);
     return {
       ...counted,
-      minions: [...new Set([...row.minions, ...counted.minions])].slice(0, MINIONS_NAMED),
+      minions: [...new Set([...row.minions, ...counted.minions])].slice(0, MAX_LISTED_MINIONS),
     };
   });
   return [...rows, ...others.values()];

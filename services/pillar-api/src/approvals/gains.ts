@@ -10,16 +10,16 @@ import {
   type ProtectionRecord,
   type TaskRecord,
 } from '@colonnade/estate-store';
-import { orderedText, type ValueObject } from '@colonnade/value';
-import { both } from '../effects/compare.ts';
-import type { Watch } from '../effects/effects.ts';
-import { targetsOf } from '../effects/graph.ts';
-import { type Member, reachedMinions } from '../effects/members.ts';
+import { stringifyOrdered, type ValueObject } from '@colonnade/value';
+import { mapBeforeAfter } from '../effects/compare.ts';
+import type { WatcherFactory } from '../effects/effects.ts';
+import { findReferenceTargets } from '../effects/graph.ts';
+import { type ComparedMinion, streamAffectedMinions } from '../effects/members.ts';
 import { reachesMinions } from '../effects/mutated.ts';
-import { type EstateChange, readChange } from '../effects/read-change.ts';
-import { type Estate, everyRow } from '../estate/estate.ts';
+import { type EstateDiff, readEstateDiff } from '../effects/read-change.ts';
+import { type Estate, iterateRows } from '../estate/estate.ts';
 import { isGenerated } from '../generated/slots.ts';
-import { keyOf } from '../minions/reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 import type { SecretIds } from './secret-ids.ts';
 
 type Store = Estate['store'];
@@ -27,7 +27,7 @@ type Store = Estate['store'];
 /** A scope or a task, named as in `collection web`. */
 type Source = `${'collection' | 'environment' | 'minion' | 'task'} ${string}`;
 
-export type Gains = {
+export type ProtectedGains = {
   /** Identifies the contents of each gained scope and task. */
   contents: string[];
   /** Identifies which of them each minion gains. */
@@ -48,20 +48,21 @@ export async function findGains(
   store: Store,
   protections: readonly ProtectionRecord[],
   mutations: readonly Mutation[],
-  watch: Watch,
+  watch: WatcherFactory,
   secretIds: SecretIds,
-): Promise<Gains> {
+): Promise<ProtectedGains> {
   await using view = await store.openView();
-  const change = await readChange(view, mutations);
+  const change = await readEstateDiff(view, mutations);
   const watcher = watch(change);
   const members = watcher.supposed.filter(watcher.wants);
-  for await (const page of reachedMinions(view, change, [])) members.push(...page.filter(watcher.wants));
+  for await (const page of streamAffectedMinions(view, change, []))
+    members.push(...page.filter(watcher.wants));
 
   const tasks = members.length === 0 ? [] : await readLiveTasks(store);
   const finders = protections.map((protection) => createGainFinder(protection, change, tasks));
   const contents = new Map<Source, SourceContent | undefined>();
-  const minions: Gains['minions'] = [];
-  const entering: Member['minion'][] = [];
+  const minions: ProtectedGains['minions'] = [];
+  const entering: ComparedMinion['minion'][] = [];
   for (const member of members) {
     const gainedSources = [...new Set(finders.flatMap((find) => find(member)))].sort();
     for (const source of gainedSources)
@@ -69,7 +70,7 @@ export async function findGains(
     if (gainedSources.some((source) => source.startsWith('minion '))) entering.push(member.minion);
     const rows = gainedSources.filter((source) => contents.get(source) !== undefined).join();
     if (rows !== '' && member.minion.id !== '')
-      minions.push({ key: keyOf(member.minion), tick: member.stored?.tick ?? 0, rows });
+      minions.push({ key: formatMinionKey(member.minion), tick: member.stored?.tick ?? 0, rows });
   }
   const nonEmptySources = [...contents].flatMap(([source, content]) =>
     content ? [{ source, ...content }] : [],
@@ -87,7 +88,7 @@ export async function findGains(
 
 async function readLiveTasks(store: Store): Promise<TaskRecord[]> {
   const lists = (['created', 'running'] as const).map((state) =>
-    Array.fromAsync(everyRow((page) => store.listTasks({ state }, page))),
+    Array.fromAsync(iterateRows((page) => store.listTasks({ state }, page))),
   );
   return (await Promise.all(lists)).flat().filter((task) => isLiveTask(task, Date.now()));
 }
@@ -98,17 +99,17 @@ async function readLiveTasks(store: Store): Promise<TaskRecord[]> {
  */
 function createGainFinder(
   { collection: protectedRoot }: ProtectionRecord,
-  { fleets }: EstateChange,
+  { fleets }: EstateDiff,
   tasks: readonly TaskRecord[],
-): (member: Member) => Source[] {
-  const trees = both(fleets, ({ tree }) => tree);
+): (member: ComparedMinion) => Source[] {
+  const trees = mapBeforeAfter(fleets, ({ tree }) => tree);
   const isGuarded = (id: string) =>
     protectedRoot === undefined ||
     trees[0].branch(id).includes(protectedRoot) ||
     trees[0].branch(protectedRoot).includes(id);
   const unguarded = tasks.filter(({ collections }) => !collections.some(isGuarded));
   return ({ minion, stored, collections }) => {
-    const [collectionsBefore, collectionsAfter] = both(
+    const [collectionsBefore, collectionsAfter] = mapBeforeAfter(
       trees,
       (tree, side) => new Set(collections[side].flatMap(tree.branch)),
     );
@@ -118,10 +119,10 @@ function createGainFinder(
     const joined = [...collectionsAfter].filter(
       (id) => (isEntering || !collectionsBefore.has(id)) && !isGuarded(id),
     );
-    const [envsBefore, envsAfter] = both(fleets, ({ envs }) => envs.get(minion.master) ?? []);
+    const [envsBefore, envsAfter] = mapBeforeAfter(fleets, ({ envs }) => envs.get(minion.master) ?? []);
     const reaches = (task: TaskRecord) =>
       task.collections.some((id) => joined.includes(id)) ||
-      (isEntering && task.minions.some((target) => keyOf(target) === keyOf(minion)));
+      (isEntering && task.minions.some((target) => formatMinionKey(target) === formatMinionKey(minion)));
     return [
       ...joined.map((id) => `collection ${id}` as const),
       ...envsAfter
@@ -143,7 +144,7 @@ async function hashSource(
   secretIds: SecretIds,
 ): Promise<SourceContent | undefined> {
   const filter = toPillarFilter(source);
-  const allPillars = await Array.fromAsync(everyRow((page) => store.listPillars(filter, page)));
+  const allPillars = await Array.fromAsync(iterateRows((page) => store.listPillars(filter, page)));
   const pillars = allPillars.filter((pillar) => pillar.tgtType === 'task' || reachesMinions(pillar));
   await secretIds.prepare(pillars);
   const texts = pillars.map((pillar) => serializePillar(secretIds.identify(pillar)));
@@ -153,7 +154,7 @@ async function hashSource(
   )) {
     const replacedAt = await secretIds.findReplacement(generatedPillar);
     if (replacedAt > 0) {
-      texts.push(orderedText([generatedPillar.name, replacedAt]));
+      texts.push(stringifyOrdered([generatedPillar.name, replacedAt]));
       names.push(generatedPillar.name);
     }
   }
@@ -170,10 +171,10 @@ function toPillarFilter(source: Source): PillarFilter {
 
 function serializePillar(pillar: PillarRecord): string {
   const { pillarenv, name, value, isSecret } = pillar;
-  const outline = targetsOf(pillar) && readOutline(value);
-  if (outline) return orderedText([pillarenv, name, 'outline', outline.value]);
+  const outline = findReferenceTargets(pillar) && readOutline(value);
+  if (outline) return stringifyOrdered([pillarenv, name, 'outline', outline.value]);
   const envelope = isSecret ? ((value as ValueObject)[ENC_MARKER] as ValueObject | undefined) : undefined;
-  return orderedText([pillarenv, name, isSecret, envelope?.ct_b64 ?? value]);
+  return stringifyOrdered([pillarenv, name, isSecret, envelope?.ct_b64 ?? value]);
 }
 
 function buildSourceNotes(sources: readonly Source[]): string[] {
@@ -199,12 +200,12 @@ function buildSourceNotes(sources: readonly Source[]): string[] {
 
 /** A merged pillar omits hidden pillars, and doesn't show whether a secret is inherited or the minion's own. */
 function buildOwnPillarNotes(
-  entering: readonly Member['minion'][],
+  entering: readonly ComparedMinion['minion'][],
   contents: ReadonlyMap<Source, SourceContent | undefined>,
 ): string[] {
   const descriptions = entering.flatMap((minion) => {
     const ownContent = contents.get(`minion ${minionEnv(minion.id, minion.master)}`);
-    return ownContent === undefined ? [] : [`${keyOf(minion)} (${formatNames(ownContent.names)})`];
+    return ownContent === undefined ? [] : [`${formatMinionKey(minion)} (${formatNames(ownContent.names)})`];
   });
   if (descriptions.length === 0) return [];
   return [
@@ -212,11 +213,14 @@ function buildOwnPillarNotes(
   ];
 }
 
-async function buildGenerationNotes(store: Store, entering: readonly Member['minion'][]): Promise<string[]> {
+async function buildGenerationNotes(
+  store: Store,
+  entering: readonly ComparedMinion['minion'][],
+): Promise<string[]> {
   const nameLists: string[] = [];
   for (const [master, minions] of Map.groupBy(entering, (minion) => minion.master))
     if ((await store.getMaster(master))?.serve === 'generation')
-      nameLists.push(formatNames(minions.map(keyOf)));
+      nameLists.push(formatNames(minions.map(formatMinionKey)));
   return nameLists.map(
     (names) =>
       `These minions keep their last accepted generation until the hooks accept a new one, and it may have values that this plan does not show: ${names}. Check that "colonnade explain" lists nothing as not accepted yet.`,

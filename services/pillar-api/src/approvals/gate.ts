@@ -4,30 +4,30 @@ import {
   AUDIT_PROPOSAL,
   AUDIT_PROTECTIONS,
   ColonnadeError,
-  ROUTINES,
+  ROUTINE_WRITE_KINDS,
 } from '@colonnade/contracts';
 import {
   type EstateStore,
   HeldError,
-  type Pass,
+  listTrustedUsers,
+  type ProtectionPass,
   type ProtectionRecord,
-  trustedNames,
 } from '@colonnade/estate-store';
-import { personOf } from '../auth/person.ts';
-import { endOfTrial, orHeld } from '../estate/held.ts';
-import { type Attempt, type Gate, NoEmergency, Waiting } from '../estate/pipeline-types.ts';
-import { annotate, noteResult } from '../estate/reasons.ts';
+import { resolvePerson } from '../auth/person.ts';
+import { catchHeldError, waitForTrialWrite } from '../estate/held.ts';
+import { type ApprovalGate, NoEmergency, Waiting, type WriteAttempt } from '../estate/pipeline-types.ts';
+import { annotateAudit, recordAuditResult } from '../estate/reasons.ts';
 import { isTrustedToApply } from '../git/rights.ts';
 import { describeChanges } from './describe.ts';
-import { type DraftParts, draftProposal, propose } from './draft.ts';
-import { heldMessage } from './held-message.ts';
-import { creatorsUnder, isAmong, type Person } from './people.ts';
-import { putProposal, viewProposal } from './proposal.ts';
+import { createProposal, type DraftDeps, draftProposal } from './draft.ts';
+import { describeHeldWrite } from './held-message.ts';
+import { isListedPerson, listTokenCreators, type Person } from './people.ts';
+import { buildProposalWrite, viewProposal } from './proposal.ts';
 
-type CallerRequest = NonNullable<Attempt<unknown>['actor']['request']>;
+type CallerRequest = NonNullable<WriteAttempt<unknown>['actor']['request']>;
 
 /** Decides whether a user's write is committed, held, turned into a proposal or committed as an emergency. */
-export function createGate(estate: DraftParts): Gate {
+export function createApprovalGate(estate: DraftDeps): ApprovalGate {
   const { store } = estate;
 
   /**
@@ -35,26 +35,29 @@ export function createGate(estate: DraftParts): Gate {
    * @throws Waiting always, with the new proposal
    */
   async function holdAsProposal(
-    attempt: Attempt<unknown>,
+    attempt: WriteAttempt<unknown>,
     author: Person,
     protections: readonly ProtectionRecord[],
   ): Promise<never> {
     const { isForGit } = attempt.actor;
-    const proposal = await propose(estate, { ...attempt.offer(), author, protections, isForGit });
-    annotate({ [AUDIT_PROPOSAL]: proposal.id });
+    const proposal = await createProposal(estate, { ...attempt.offer(), author, protections, isForGit });
+    annotateAudit({ [AUDIT_PROPOSAL]: proposal.id });
     throw new Waiting(viewProposal(proposal));
   }
 
   async function writeEmergency<R>(
-    attempt: Attempt<R>,
+    attempt: WriteAttempt<R>,
     { principal }: CallerRequest,
     author: Person,
   ): Promise<R> {
     const protections = await findHoldingProtections(store, attempt, author);
     const isAdmin = principal.access.whole.has('review:write');
     if (!isAdmin && protections.length === 0) throw new NoEmergency();
-    annotate({ [AUDIT_EMERGENCY]: 'true' });
-    if (!isAdmin && !protections.every((protection) => isAmong(protection.onCall, protection, author))) {
+    annotateAudit({ [AUDIT_EMERGENCY]: 'true' });
+    if (
+      !isAdmin &&
+      !protections.every((protection) => isListedPerson(protection.onCall, protection, author))
+    ) {
       const allowedUsers = `an admin or someone on call for ${protections.map(({ id }) => id).join(' and ')}`;
       throw new ColonnadeError('forbidden', `only ${allowedUsers} can write in an emergency`, {
         field: 'emergency',
@@ -63,9 +66,9 @@ export function createGate(estate: DraftParts): Gate {
     const draft = { ...attempt.offer(), author, protections, skipped: await attempt.findSkipped() };
     const rows = await describeChanges(store, draft.records, estate.config.compatibility);
     const proposal = draftProposal(draft, rows, 'overridden');
-    annotate({ [AUDIT_PROPOSAL]: proposal.id });
-    const record = putProposal(proposal, { type: 'proposal.overridden', by: principal.sub });
-    return await attempt.commit({ passes: protections.map(passOf) }, record);
+    annotateAudit({ [AUDIT_PROPOSAL]: proposal.id });
+    const record = buildProposalWrite(proposal, { type: 'proposal.overridden', by: principal.sub });
+    return await attempt.commit({ passes: protections.map(toPass) }, record);
   }
 
   /**
@@ -73,25 +76,27 @@ export function createGate(estate: DraftParts): Gate {
    * caller, or if the caller is the CI job of a repository whose reviews it accepts.
    */
   async function retryHeldWrite<R>(
-    attempt: Attempt<R>,
+    attempt: WriteAttempt<R>,
     request: CallerRequest,
     heldError: HeldError,
   ): Promise<R> {
     const { principal } = request;
-    const person = await personOf(store, principal);
+    const person = await resolvePerson(store, principal);
     const protections = await readProtections(store, heldError.protections, person);
     const { repository } = attempt.offer();
     const via = repository && isTrustedToApply(principal, repository) ? repository.id : undefined;
-    const passes = protections.flatMap((protection): Pass[] => {
-      if (via !== undefined && protection.via === via) return [passOf(protection)];
-      const only = ROUTINES.filter((kind) => isAmong(trustedNames(protection, kind), protection, person));
-      return only.length > 0 ? [{ ...passOf(protection), only }] : [];
+    const passes = protections.flatMap((protection): ProtectionPass[] => {
+      if (via !== undefined && protection.via === via) return [toPass(protection)];
+      const only = ROUTINE_WRITE_KINDS.filter((kind) =>
+        isListedPerson(listTrustedUsers(protection, kind), protection, person),
+      );
+      return only.length > 0 ? [{ ...toPass(protection), only }] : [];
     });
-    const outcome = passes.length === 0 ? heldError : await orHeld(attempt.commit({ passes }));
+    const outcome = passes.length === 0 ? heldError : await catchHeldError(attempt.commit({ passes }));
     if (!(outcome instanceof HeldError)) return outcome;
     if (repository !== undefined) return await holdAsProposal(attempt, person, protections);
-    noteResult('held');
-    throw new ColonnadeError('conflict', heldMessage(outcome, protections, attempt, person), {
+    recordAuditResult('held');
+    throw new ColonnadeError('conflict', describeHeldWrite(outcome, protections, attempt, person), {
       field: 'protection',
       cause: outcome,
     });
@@ -101,16 +106,16 @@ export function createGate(estate: DraftParts): Gate {
     const { way, request } = attempt.actor;
     if (request === undefined) return await attempt.commit({});
     if (way === 'write') {
-      const outcome = await orHeld(attempt.commit({}));
+      const outcome = await catchHeldError(attempt.commit({}));
       return outcome instanceof HeldError ? await retryHeldWrite(attempt, request, outcome) : outcome;
     }
-    const person = await personOf(store, request.principal);
+    const person = await resolvePerson(store, request.principal);
     if (way === 'emergency') return await writeEmergency(attempt, request, person);
     return await holdAsProposal(attempt, person, await findHoldingProtections(store, attempt, person));
   };
 }
 
-export function passOf({ id, tick }: ProtectionRecord): Pass {
+export function toPass({ id, tick }: ProtectionRecord): ProtectionPass {
   return { id, tick };
 }
 
@@ -121,10 +126,14 @@ export function passOf({ id, tick }: ProtectionRecord): Pass {
  */
 async function findHoldingProtections(
   store: Pick<EstateStore, 'listProtections'>,
-  { commit }: Pick<Attempt<unknown>, 'commit'>,
+  { commit }: Pick<WriteAttempt<unknown>, 'commit'>,
   caller: Person,
 ): Promise<ProtectionRecord[]> {
-  return await readProtections(store, (await endOfTrial(commit({ isTrial: true }))).protections, caller);
+  return await readProtections(
+    store,
+    (await waitForTrialWrite(commit({ isTrial: true }))).protections,
+    caller,
+  );
 }
 
 async function readProtections(
@@ -133,12 +142,12 @@ async function readProtections(
   caller: Person,
 ): Promise<ProtectionRecord[]> {
   const protections = (await store.listProtections()).filter(({ id }) => ids.includes(id));
-  annotateHeld(protections, caller);
+  annotateHeldWrite(protections, caller);
   return protections;
 }
 
-export function annotateHeld(protections: readonly ProtectionRecord[], caller: Person): void {
-  if (protections.length > 0) annotate({ [AUDIT_PROTECTIONS]: protections.map(({ id }) => id).join() });
-  const creators = new Set(protections.flatMap((protection) => creatorsUnder(protection, caller)));
-  if (creators.size > 0) annotate({ [AUDIT_COUNTS_AS]: [...creators].join() });
+export function annotateHeldWrite(protections: readonly ProtectionRecord[], caller: Person): void {
+  if (protections.length > 0) annotateAudit({ [AUDIT_PROTECTIONS]: protections.map(({ id }) => id).join() });
+  const creators = new Set(protections.flatMap((protection) => listTokenCreators(protection, caller)));
+  if (creators.size > 0) annotateAudit({ [AUDIT_COUNTS_AS]: [...creators].join() });
 }

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { HeldError, type ProtectionRecord } from '@colonnade/estate-store';
-import type { Attempt } from '../estate/pipeline-types.ts';
-import { heldMessage } from './held-message.ts';
+import type { WriteAttempt } from '../estate/pipeline-types.ts';
+import { describeHeldWrite } from './held-message.ts';
 
 const CREATED_TICK = 10;
 const PROPOSE_ARGS = ['--propose', '--reason', 'Accept its inventories'];
@@ -22,8 +22,10 @@ const PROTECTIONS = ['prod', 'pay'].map(
 
 function buildRefusal({ sub = 'sender', tick = 1, minion = 'web-1', heldBy = ['prod'] }): string {
   const records = [{ kind: 'inventory', master: 'm1', id: minion, after: {} }];
-  const attempt = { actor: {}, offer: () => ({ records }) } as unknown as Attempt<unknown>;
-  return heldMessage(new HeldError(heldBy), PROTECTIONS, attempt, { tokens: [{ id: 'ab12', sub, tick }] });
+  const attempt = { actor: {}, offer: () => ({ records }) } as unknown as WriteAttempt<unknown>;
+  return describeHeldWrite(new HeldError(heldBy), PROTECTIONS, attempt, {
+    tokens: [{ id: 'ab12', sub, tick }],
+  });
 }
 
 /** Returns the arguments that `colonnade` gets when the message's commands are pasted into a shell. */

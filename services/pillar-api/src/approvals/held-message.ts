@@ -1,22 +1,22 @@
 import type { HeldError, ProtectionRecord } from '@colonnade/estate-store';
-import { commandLine } from '../estate/command-line.ts';
-import { type Attempt, ofKind } from '../estate/pipeline-types.ts';
-import { knownName, type Person } from './people.ts';
+import { formatShellCommand } from '../estate/command-line.ts';
+import { filterByKind, type WriteAttempt } from '../estate/pipeline-types.ts';
+import { getKnownName, type Person } from './people.ts';
 
 /**
  * Says what was held and how to proceed. Released clients match "held by the protection NAME." in it.
  * @param protections at least those that the error names
  */
-export function heldMessage(
+export function describeHeldWrite(
   error: HeldError,
   protections: readonly ProtectionRecord[],
-  { actor, offer }: Attempt<unknown>,
+  { actor, offer }: WriteAttempt<unknown>,
   caller: Person,
 ): string {
   const refusal = `${error.message}. Nothing was written`;
   if (actor.request?.isReviewable)
     return `${refusal}. Propose it with --propose and --reason (?propose=true)`;
-  const inventory = ofKind(offer().records, 'inventory').find(({ after }) => after !== undefined);
+  const inventory = filterByKind(offer().records, 'inventory').find(({ after }) => after !== undefined);
   if (inventory === undefined)
     return `${refusal}. Only users trusted by the protection can do this; "colonnade protection list" shows them`;
   const { master, id } = inventory;
@@ -32,9 +32,9 @@ function buildTrustCommand(protection: ProtectionRecord, sender: Person): string
   const [{ id, sub }] = sender.tokens;
   const args = [protection.id, `${sub}:inventories`];
   const options = [
-    ...(knownName(protection, sender) === undefined ? ['--token', id] : []),
+    ...(getKnownName(protection, sender) === undefined ? ['--token', id] : []),
     ...['--propose', '--reason', 'Accept its inventories'],
   ];
   const argv = sub.startsWith('-') ? [...options, '--', ...args] : [...args, ...options];
-  return commandLine(['colonnade', 'protection', 'trust', ...argv]);
+  return formatShellCommand(['colonnade', 'protection', 'trust', ...argv]);
 }

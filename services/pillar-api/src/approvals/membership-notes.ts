@@ -1,16 +1,16 @@
-import { quantity } from '@colonnade/contracts';
-import type { Outcome } from '../effects/compare.ts';
-import { createTally } from '../effects/tally.ts';
+import { formatQuantity } from '@colonnade/contracts';
+import type { PillarComparison } from '../effects/compare.ts';
+import { createEffectsTally } from '../effects/tally.ts';
 
 /**
  * Describes the memberships that `COMPATIBILITY=0.4` leaves out of the effects. Approvers must still see them, because
  * they can decide which states a minion gets.
  */
 export function createMembershipNotes(): {
-  add(minion: string, joined: readonly Outcome[]): void;
+  add(minion: string, joined: readonly PillarComparison[]): void;
   result(): string[];
 } {
-  const tally = createTally();
+  const tally = createEffectsTally();
   return {
     add: (minion, joined) => tally.add({ minion }, joined),
     result() {
@@ -18,7 +18,7 @@ export function createMembershipNotes(): {
       const notes = changes.map(({ before, after, count, minions }) => {
         const action = after === undefined ? `leave ${before}` : `join ${after}`;
         const others = count > minions.length ? ' and others' : '';
-        return `${quantity(count, 'minion')} will ${action}, which Salt can target: ${minions.join(', ')}${others}.`;
+        return `${formatQuantity(count, 'minion')} will ${action}, which Salt can target: ${minions.join(', ')}${others}.`;
       });
       return more ? [...notes, 'Other memberships change too.'] : notes;
     },

@@ -4,7 +4,7 @@ import { joinOutline, rootTarget } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { describePillar } from './describe.ts';
-import { nameChanges } from './draft.ts';
+import { summarizeChanges } from './draft.ts';
 import { viewChanges } from './proposal.ts';
 
 function buildDraft(name: string, outline: object, hidden = false): PillarDraft {
@@ -37,7 +37,7 @@ test('in the form of 0.4, a move still shows that its pillar is no longer hidden
 
 test('the source of a move is stored outside its row, so that earlier releases can still show the proposal', () => {
   const stored = JSON.parse(
-    JSON.stringify(nameChanges(describePillar(buildDraft('app', {}), buildDraft('app2', {})))),
+    JSON.stringify(summarizeChanges(describePillar(buildDraft('app', {}), buildDraft('app2', {})))),
   );
   const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'app2 (moved from base app)' };
   assert.deepEqual(stored.changes, [row]);

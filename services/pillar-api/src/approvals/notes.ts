@@ -1,24 +1,24 @@
 import { BOOTSTRAP_SUB, type SignInSettings } from '@colonnade/contracts';
 import {
+  listTrustedUsers,
   type PillarDraft,
   type PillarRecord,
   type ProtectionRecord,
-  trustedNames,
 } from '@colonnade/estate-store';
-import { canonicalText } from '@colonnade/value';
-import { showPath } from '@colonnade/value/outline';
-import { isLive, isSignIn } from '../auth/api-token.ts';
-import { holderOf } from '../auth/person.ts';
+import { stringifyCanonical } from '@colonnade/value';
+import { describeFieldPath } from '@colonnade/value/outline';
+import { isSignIn, isTokenLive } from '../auth/api-token.ts';
+import { getTokenHolder } from '../auth/person.ts';
 import { reachesMinions } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import { nameEnv } from '../estate/name-env.ts';
-import { ofKind, type RecordChange } from '../estate/pipeline-types.ts';
-import { sourcesIn } from '../generated/slots.ts';
-import { isInList, pillarForm } from '../git/file-form.ts';
-import { nameSuppliers } from '../git/file-secrets.ts';
-import { fieldAt, idOf, secretsIn } from '../git/secret-markers.ts';
-import { notesOnCoverage } from './coverage.ts';
-import { knownName } from './people.ts';
+import { describePillarenv } from '../estate/name-env.ts';
+import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import { listRecipeSources } from '../generated/slots.ts';
+import { isInList, toPillarForm } from '../git/file-form.ts';
+import { listSupplierNames } from '../git/file-secrets.ts';
+import { getFieldAt, getSecretId, listSecretMarkers } from '../git/secret-markers.ts';
+import { describeCoverageChange } from './coverage.ts';
+import { getKnownName } from './people.ts';
 import type { Proposal } from './proposal.ts';
 
 // Warnings that a reviewer needs in addition to the changes and their effects.
@@ -33,24 +33,25 @@ const PURGE_NOTE = 'A purge permanently removes the pillar and its whole history
 const HISTORY_PURGE_NOTE =
   "Encrypting a plain field permanently removes the earlier values from the pillar's history.";
 
-export async function notesOnProposal(
+export async function buildProposalNotes(
   deps: Deps,
   { fileSecrets, planned, renames, repository }: Proposal,
   records: readonly RecordChange[],
 ): Promise<string[]> {
   const { store } = deps.estate;
   const notes = new Set(renames);
-  for (const name of nameSuppliers(fileSecrets))
+  for (const name of listSupplierNames(fileSecrets))
     notes.add(`${name} supplied a secret, and so counts as an author and cannot approve.`);
   for (const { kind, id, before, after } of records) {
     if (kind === 'authority')
       notes.add('All certificates from this CA will be reissued. The effects do not show this.');
     if (kind !== 'protection') continue;
-    for (const note of await notesOnCoverage(store, id, before, after)) notes.add(note);
+    for (const note of await describeCoverageChange(store, id, before, after)) notes.add(note);
     const createdTick = before?.createdTick ?? Number.POSITIVE_INFINITY;
-    for (const note of after ? await notesOnProtection(deps, { ...after, createdTick }) : []) notes.add(note);
+    for (const note of after ? await buildProtectionNotes(deps, { ...after, createdTick }) : [])
+      notes.add(note);
   }
-  for (const { before, after, deferred, isPurged, purgesHistory } of ofKind(records, 'pillar')) {
+  for (const { before, after, deferred, isPurged, purgesHistory } of filterByKind(records, 'pillar')) {
     const pillar = after ?? before;
     if (isPurged) notes.add(PURGE_NOTE);
     if (purgesHistory) notes.add(HISTORY_PURGE_NOTE);
@@ -69,12 +70,12 @@ export async function notesOnProposal(
 
 /** Lists are skipped, because removing a secret from a list also moves a plain item into its position. */
 function buildPlainValueNotes(before: PillarDraft, after: PillarDraft): string[] {
-  const { form } = pillarForm(after);
-  return secretsIn(pillarForm(before).form)
-    .filter(({ path }) => !isInList(path) && typeof (fieldAt(form, path) ?? null) !== 'object')
+  const { form } = toPillarForm(after);
+  return listSecretMarkers(toPillarForm(before).form)
+    .filter(({ path }) => !isInList(path) && typeof (getFieldAt(form, path) ?? null) !== 'object')
     .map(
       ({ path }) =>
-        `${showPath(path, before.name)} in ${nameEnv(before.pillarenv)} replaces a secret with a plain value. It will be stored unencrypted, and stays in git's history.`,
+        `${describeFieldPath(path, before.name)} in ${describePillarenv(before.pillarenv)} replaces a secret with a plain value. It will be stored unencrypted, and stays in git's history.`,
     );
 }
 
@@ -85,31 +86,33 @@ function buildUnsealNote(except: readonly string[]): string {
 
 /** Returns a pillar's recipes as text. The text includes the state, so a rotated value counts as a new recipe. */
 function collectRecipes(pillar: PillarDraft | undefined, except: readonly string[] = []): Set<string> {
-  const markers = pillar ? sourcesIn(pillar as PillarRecord).map(({ marker }) => marker) : [];
+  const markers = pillar ? listRecipeSources(pillar as PillarRecord).map(({ marker }) => marker) : [];
   return new Set(
-    markers.filter((marker) => !except.includes(idOf(marker))).map((marker) => canonicalText(marker)),
+    markers
+      .filter((marker) => !except.includes(getSecretId(marker)))
+      .map((marker) => stringifyCanonical(marker)),
   );
 }
 
 /**
  * Lists the existing tokens for the users that a protection names, because an admin may have created them in advance.
  */
-export async function notesOnProtection(
+export async function buildProtectionNotes(
   { estate, signInSettings }: Deps,
   protection: Omit<ProtectionRecord, 'tick'>,
 ): Promise<string[]> {
   const { approvers, approvals, trusted, onCall } = protection;
   const hasSignIn = signInSettings?.people !== undefined;
-  const names = new Set([...(hasSignIn ? [] : approvers), ...trustedNames(protection), ...onCall]);
+  const names = new Set([...(hasSignIn ? [] : approvers), ...listTrustedUsers(protection), ...onCall]);
   const tokens = (await estate.store.listTokens()).filter(
-    (token) => !isSignIn(token) && isLive(token, Date.now()),
+    (token) => !isSignIn(token) && isTokenLive(token, Date.now()),
   );
   const namedTokens = tokens.filter(({ id, sub }) => names.has(sub) || protection.tokens.includes(id));
   const notes = namedTokens.map((token) => {
-    const holder = holderOf(token);
+    const holder = getTokenHolder(token);
     const creatorSuffix = holder.tokens[1] === undefined ? '' : ` (created by ${holder.tokens[1].sub})`;
     const status =
-      knownName(protection, holder) === undefined
+      getKnownName(protection, holder) === undefined
         ? `does not count as ${token.sub} until the protection lists it`
         : `counts as ${token.sub}`;
     return `Token ${token.id}${creatorSuffix} ${status}.`;

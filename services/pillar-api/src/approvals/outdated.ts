@@ -8,54 +8,54 @@ import {
   parseEnv,
 } from '@colonnade/contracts';
 import {
-  kidsOf,
+  getExplicitCollections,
+  listKids,
   type Mutation,
-  namedCollections,
   type PillarDraft,
   type PillarRecord,
   type PillarVersion,
+  parseProposedWrite,
   type RecordsWithHistory,
-  readProposed,
 } from '@colonnade/estate-store';
-import { inlineText, viewChange } from '@colonnade/value/changes';
-import { type Step, writeReference } from '@colonnade/value/outline';
-import { minionKeyOf, newValueOf, pidOf } from '../effects/mutated.ts';
-import { inPieces } from '../effects/pieces.ts';
-import { readMinions, readStored } from '../effects/read-change.ts';
+import { buildChangeView, formatInlineChange } from '@colonnade/value/changes';
+import { formatReference, type PathStep } from '@colonnade/value/outline';
+import { getExistingPid, getMutatedMinionKey, getNewValue } from '../effects/mutated.ts';
+import { batchKeys } from '../effects/pieces.ts';
+import { readMinions, readStoredPillars } from '../effects/read-change.ts';
 import type { Estate } from '../estate/estate.ts';
-import { minionPath } from '../estate/estate-events.ts';
-import { nameEnv } from '../estate/name-env.ts';
-import type { Content } from '../estate/pipeline-types.ts';
+import { getMinionPath } from '../estate/estate-events.ts';
+import { describePillarenv } from '../estate/name-env.ts';
+import type { ProposalContent } from '../estate/pipeline-types.ts';
 import { readOwnPillars } from '../generated/find.ts';
 import { isGenerated } from '../generated/slots.ts';
-import { keyOf } from '../minions/reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 import { REGISTRAR } from '../minions/register-minion.ts';
 import { compareRecords } from '../pipeline/records.ts';
 import { describeChanges, describePillar } from './describe.ts';
 import { readEmergencyIds } from './emergencies.ts';
 import { type Proposal, viewProposal } from './proposal.ts';
-import { isOnlyRotated, replay } from './replay.ts';
+import { isOnlyRotated, replayEdits } from './replay.ts';
 
 type Store = Estate['store'];
-export type Outdated = NonNullable<ProposalView['outdated']>;
+export type OutdatedReason = NonNullable<ProposalView['outdated']>;
 
 /** A pillar that has changed without making the proposal outdated. `outline` is set if the proposal edits it. */
-export type Overtaken = { present: PillarRecord; outline?: Outline };
+export type OvertakenPillar = { present: PillarRecord; outline?: Outline };
 
-export type Standing =
-  | { outdated: Outdated }
-  | { outdated?: undefined; overtaken: ReadonlyMap<string, Overtaken> };
+export type ProposalFreshness =
+  | { outdated: OutdatedReason }
+  | { outdated?: undefined; overtaken: ReadonlyMap<string, OvertakenPillar> };
 
 /** How many later versions to search for the one that made a proposal outdated. */
 const MAX_VERSIONS_SEARCHED = 100;
 const MAX_NOTES = 10;
 
 /** Returns a proposal's view, which says whether it is outdated. */
-export async function viewCurrent(store: Store, proposal: Proposal): Promise<ProposalView> {
+export async function viewCurrentProposal(store: Store, proposal: Proposal): Promise<ProposalView> {
   const view = viewProposal(proposal);
   const text = proposal.state === 'open' ? await store.getProposed(proposal.id) : undefined;
-  const content = text === undefined ? undefined : await withRegistrations(store, readProposed(text));
-  const { outdated } = content === undefined ? {} : await compareWithPresent(store, proposal, content);
+  const content = text === undefined ? undefined : await withRegistrations(store, parseProposedWrite(text));
+  const { outdated } = content === undefined ? {} : await compareWithCurrent(store, proposal, content);
   return outdated === undefined ? view : { ...view, waiting: false, outdated };
 }
 
@@ -64,15 +64,15 @@ export async function viewCurrent(store: Store, proposal: Proposal): Promise<Pro
  * @param canReadAll whether a pillar's current version may stand in for one that the history has lost. It may have moved
  * to a place that others cannot read
  */
-export async function describeOutdated(
+export async function describeChangesFromBase(
   store: Store,
-  { mutations }: Content,
+  { mutations }: ProposalContent,
   canReadAll: boolean,
   compatibility: Compatibility,
 ): Promise<ProposalRow[]> {
   const pillars = new Map<string, PillarRecord | undefined>();
   for (const mutation of mutations) {
-    const pid = pidOf(mutation);
+    const pid = getExistingPid(mutation);
     if (pid === undefined) continue;
     const base = await store.getVersion(pid, ('expectTick' in mutation && mutation.expectTick) || 0);
     if (base === undefined || base.purged)
@@ -86,11 +86,11 @@ export async function describeOutdated(
  * Describes how the pillars of an outdated proposal have changed since it was made, so that its author doesn't undo
  * those changes unawares. The notes contain values, so they are only for callers who may read the whole estate.
  */
-export async function notesOnOutdated(store: Store, { mutations }: Content): Promise<string[]> {
-  const pillars = await readStored(store, mutations);
+export async function buildOutdatedNotes(store: Store, { mutations }: ProposalContent): Promise<string[]> {
+  const pillars = await readStoredPillars(store, mutations);
   const notes: string[] = [];
   for (const mutation of mutations) {
-    const current = pillars.get(pidOf(mutation) ?? '');
+    const current = pillars.get(getExistingPid(mutation) ?? '');
     const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
     if (current === undefined || tick === undefined || tick === current.tick) continue;
     const base = await store.getVersion(current.pid, tick);
@@ -102,7 +102,7 @@ export async function notesOnOutdated(store: Store, { mutations }: Content): Pro
 
 function buildRowNote(row: ChangeRow): string {
   const { op, path, scope, secret } = row;
-  const values = secret || op === 'delete' ? '' : inlineText(viewChange(row));
+  const values = secret || op === 'delete' ? '' : formatInlineChange(buildChangeView(row));
   const verb = { create: 'added to', update: 'changed in', delete: 'removed from' }[op];
   return `Since this was proposed, ${path} was ${verb} ${scope}${values === '' ? '.' : `: ${values}`}`;
 }
@@ -111,24 +111,24 @@ function buildRowNote(row: ChangeRow): string {
  * A new host may boot before its proposal is applied, and its master then registers it. As long as that record is
  * empty, the proposal updates it instead of creating one.
  */
-export async function withRegistrations(store: Store, content: Content): Promise<Content> {
+export async function withRegistrations(store: Store, content: ProposalContent): Promise<ProposalContent> {
   const isNew = (mutation: Mutation) => mutation.kind === 'minion.put' && mutation.expect === 'absent';
-  const keys = content.mutations.filter(isNew).flatMap((mutation) => minionKeyOf(mutation) ?? []);
+  const keys = content.mutations.filter(isNew).flatMap((mutation) => getMutatedMinionKey(mutation) ?? []);
   const ticks = new Map<string | undefined, number>();
   const paths = new Set<string>();
-  for await (const batch of inPieces(keys))
+  for await (const batch of batchKeys(keys))
     for (const [key, minion] of await store.pickMinions(batch)) {
-      if (minion?.registeredBy !== REGISTRAR || namedCollections(minion).length > 0) continue;
+      if (minion?.registeredBy !== REGISTRAR || getExplicitCollections(minion).length > 0) continue;
       if (!(await readOwnPillars(store, minion)).every(isGenerated)) continue;
       ticks.set(key, minion.tick);
-      paths.add(minionPath(minion));
+      paths.add(getMinionPath(minion));
     }
   if (ticks.size === 0) return content;
   return {
     ...content,
     mutations: content.mutations.map((mutation) =>
       isNew(mutation)
-        ? ({ ...mutation, expect: ticks.get(minionKeyOf(mutation)) ?? 'absent' } as Mutation)
+        ? ({ ...mutation, expect: ticks.get(getMutatedMinionKey(mutation)) ?? 'absent' } as Mutation)
         : mutation,
     ),
     events: content.events.map((event) =>
@@ -140,20 +140,20 @@ export async function withRegistrations(store: Store, content: Content): Promise
 }
 
 /** Finds the first later write that a proposal conflicts with, or else the pillars that it must be replayed on. */
-export async function compareWithPresent(
+export async function compareWithCurrent(
   store: Store,
   proposal: Proposal,
-  content: Content,
-): Promise<Standing> {
+  content: ProposalContent,
+): Promise<ProposalFreshness> {
   const { mutations } = content;
-  const pillars = await readStored(store, mutations);
+  const pillars = await readStoredPillars(store, mutations);
   const minions = await readMinions(
     store,
-    mutations.flatMap((mutation) => minionKeyOf(mutation) ?? []),
+    mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
   );
-  const overtaken = new Map<string, Overtaken>();
+  const overtaken = new Map<string, OvertakenPillar>();
   for (const mutation of mutations) {
-    const [pid, key] = [pidOf(mutation), minionKeyOf(mutation)];
+    const [pid, key] = [getExistingPid(mutation), getMutatedMinionKey(mutation)];
     if (key !== undefined && 'expect' in mutation && isAsExpected(minions.get(key), mutation.expect))
       continue;
     if (pid === undefined) {
@@ -167,7 +167,7 @@ export async function compareWithPresent(
     if (comparison !== undefined && 'why' in comparison) return { outdated: comparison };
     if (comparison !== undefined) overtaken.set(pid, comparison);
   }
-  const unreplayedMutations = mutations.filter((mutation) => !overtaken.has(pidOf(mutation) ?? ''));
+  const unreplayedMutations = mutations.filter((mutation) => !overtaken.has(getExistingPid(mutation) ?? ''));
   const outdated =
     (await compareNewPillars(store, mutations)) ?? (await findBarredKey(store, unreplayedMutations));
   return outdated === undefined ? { overtaken } : { outdated };
@@ -178,8 +178,11 @@ async function comparePillar(
   mutation: Mutation,
   present: PillarRecord | undefined,
   canReplay: boolean,
-): Promise<Outdated | Overtaken | undefined> {
-  const [pid = '', tick] = [pidOf(mutation), 'expectTick' in mutation ? mutation.expectTick : undefined];
+): Promise<OutdatedReason | OvertakenPillar | undefined> {
+  const [pid = '', tick] = [
+    getExistingPid(mutation),
+    'expectTick' in mutation ? mutation.expectTick : undefined,
+  ];
   if (tick === undefined || tick === (present ?? (await store.getVersion(pid)))?.tick) return undefined;
   const base = await store.getVersion(pid, tick);
   if (base === undefined || base.purged)
@@ -188,13 +191,13 @@ async function comparePillar(
     };
 
   /** @returns the path of the conflict, if there is one */
-  const checkVersion = (version: PillarRecord): readonly Step[] | Overtaken => {
+  const checkVersion = (version: PillarRecord): readonly PathStep[] | OvertakenPillar => {
     if (version.name !== base.name || version.pillarenv !== base.pillarenv) return [];
     const isRotated = isOnlyRotated(base, version);
     if (mutation.kind === 'pillar.delete' || mutation.kind === 'pillar.purge')
       return isRotated ? { present: version } : [];
     if (mutation.kind !== 'pillar.update' || 'deferred' in mutation || !(canReplay || isRotated)) return [];
-    const outline = replay(base, mutation, version);
+    const outline = replayEdits(base, mutation, version);
     return 'conflict' in outline ? outline.conflict : { present: version, outline };
   };
   const verdict = present === undefined ? [] : checkVersion(present);
@@ -226,7 +229,7 @@ function getOperationVerb({ op }: PillarVersion): string {
   return op === 'delete' ? 'deleted' : op === 'move' ? 'moved' : 'changed';
 }
 
-async function compareRecord(store: Store, mutation: Mutation): Promise<Outdated | undefined> {
+async function compareRecord(store: Store, mutation: Mutation): Promise<OutdatedReason | undefined> {
   if (!('expect' in mutation)) return undefined;
   const [kind = ''] = mutation.kind.split('.');
   const { id = '' } = ('record' in mutation ? mutation.record : mutation) as { id?: string };
@@ -237,22 +240,24 @@ async function compareRecord(store: Store, mutation: Mutation): Promise<Outdated
     return buildOutdatedReason(`the ${kind} ${id}`, current === undefined ? 'deleted' : 'changed', current);
   }
   if (kind !== 'minion' && kind !== 'collection' && kind !== 'master' && kind !== 'schema') return undefined;
-  return await compareStates(store, `${kind}s`, minionKeyOf(mutation) ?? id, expect);
+  return await compareStates(store, `${kind}s`, getMutatedMinionKey(mutation) ?? id, expect);
 }
 
 /** A new pillar needs its place to be free, and its collection or minion to exist. */
 async function compareNewPillars(
   store: Store,
   mutations: readonly Mutation[],
-): Promise<Outdated | undefined> {
+): Promise<OutdatedReason | undefined> {
   const created = mutations.flatMap((mutation) => (mutation.kind === 'pillar.create' ? mutation.record : []));
   const written = new Set(
     mutations.map((mutation) =>
-      mutation.kind === 'collection.put' ? mutation.record.id : (pidOf(mutation) ?? minionKeyOf(mutation)),
+      mutation.kind === 'collection.put'
+        ? mutation.record.id
+        : (getExistingPid(mutation) ?? getMutatedMinionKey(mutation)),
     ),
   );
   for (const [pillarenv, pillars] of Map.groupBy(created, (pillar) => pillar.pillarenv)) {
-    for await (const name of inPieces(pillars.map((pillar) => pillar.name))) {
+    for await (const name of batchKeys(pillars.map((pillar) => pillar.name))) {
       const existing = (await store.pickPillars({ pillarenv: [pillarenv], name })).find(
         ({ pid }) => !written.has(pid),
       );
@@ -264,7 +269,8 @@ async function compareNewPillars(
     }
     const env = parseEnv(pillarenv);
     if (env.kind !== 'collection' && env.kind !== 'minion') continue;
-    const key = env.kind === 'minion' ? keyOf({ master: env.master, id: env.minionId }) : env.collectionId;
+    const key =
+      env.kind === 'minion' ? formatMinionKey({ master: env.master, id: env.minionId }) : env.collectionId;
     const outdated = written.has(key)
       ? undefined
       : await compareStates(store, `${env.kind}s`, key, undefined);
@@ -274,8 +280,11 @@ async function compareNewPillars(
 }
 
 /** A rewrap skips proposals, so their key version can be barred while they are open. */
-async function findBarredKey(store: Store, mutations: readonly Mutation[]): Promise<Outdated | undefined> {
-  const kids = kidsOf(mutations.map(newValueOf));
+async function findBarredKey(
+  store: Store,
+  mutations: readonly Mutation[],
+): Promise<OutdatedReason | undefined> {
+  const kids = listKids(mutations.map(getNewValue));
   const barred = kids.length === 0 ? [] : await store.readClosedKids();
   const kid = kids.find((candidate) => barred.includes(candidate));
   return kid === undefined
@@ -288,7 +297,7 @@ async function compareStates(
   table: keyof RecordsWithHistory,
   key: string,
   expect: number | 'absent' | undefined,
-): Promise<Outdated | undefined> {
+): Promise<OutdatedReason | undefined> {
   const states = await store.readStates(table, key);
   const last = states.at(-1);
   const current = last?.end === undefined ? last?.record : undefined;
@@ -305,15 +314,15 @@ function isAsExpected(record: { tick?: number } | undefined, expect: number | 'a
     : record !== undefined && record.tick === (expect ?? record.tick);
 }
 
-function formatPillarLocation({ name, pillarenv }: PillarDraft, path: readonly Step[] = []): string {
-  return `${writeReference(name, path)} in ${nameEnv(pillarenv)}`;
+function formatPillarLocation({ name, pillarenv }: PillarDraft, path: readonly PathStep[] = []): string {
+  return `${formatReference(name, path)} in ${describePillarenv(pillarenv)}`;
 }
 
 function buildOutdatedReason(
   record: string,
   verb: string,
   cause: { by?: string; tick: number } | undefined,
-): Outdated {
+): OutdatedReason {
   const { by, tick: clock } = cause ?? {};
   const description = by === undefined ? `${record} was ${verb}` : `${by} ${verb} ${record}`;
   return { why: clock === undefined ? description : `${description} at clock ${clock}`, record, by, clock };

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import type { ApiTokenRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { fc } from '../../../../test/support/property.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import { holderOf, makersOf } from '../auth/person.ts';
+import { buildCreatorChain, getTokenHolder } from '../auth/person.ts';
 import { isApprover } from './people.ts';
-import { mayApprove } from './plan.ts';
+import { canApprove } from './plan.ts';
 
 const ADMINS = ['ann', 'bob', 'cy'];
 const NAMES = [...ADMINS, 'spare'];
@@ -34,16 +34,16 @@ test('no chain of new tokens lets an admin approve their own proposal, or approv
       };
       for (const [index, { maker, sub }] of creations.entries()) {
         const { id: tokenId, admin } = tokens[maker % tokens.length] as HeldToken;
-        const makers = await makersOf(store, { tokenId } as Principal);
+        const makers = await buildCreatorChain(store, { tokenId } as Principal);
         tokens.push({ id: `new-${index}`, sub, tick: PROD.tick + 1 + index, makers, admin } as HeldToken);
       }
       for (const approver of tokens) {
-        if (isApprover(PROD, holderOf(approver))) assert.equal(approver.sub, approver.admin);
+        if (isApprover(PROD, getTokenHolder(approver))) assert.equal(approver.sub, approver.admin);
         for (const author of tokens.filter(({ admin }) => admin === approver.admin))
-          assert.equal(mayApprove(PROD, [holderOf(author)], holderOf(approver)), false);
+          assert.equal(canApprove(PROD, [getTokenHolder(author)], getTokenHolder(approver)), false);
       }
       const [ann, bob] = tokens as [HeldToken, HeldToken];
-      assert.ok(mayApprove(PROD, [holderOf(ann)], holderOf(bob)));
+      assert.ok(canApprove(PROD, [getTokenHolder(ann)], getTokenHolder(bob)));
     }),
   );
 });

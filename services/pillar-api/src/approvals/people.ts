@@ -1,7 +1,7 @@
 // How a protection sees a person. An admin can create a token under any name, so a token's creator can disqualify it,
 // but never gives it any authority.
 import type { ProtectionRecord } from '@colonnade/estate-store';
-import { isSameIdentity, type Link, namesOf, type Person } from '../auth/person.ts';
+import { type CredentialLink, isSameIdentity, listPersonNames, type Person } from '../auth/person.ts';
 
 export type { Person };
 
@@ -11,8 +11,8 @@ type TokenPolicy = Pick<ProtectionRecord, 'createdTick' | 'tokens'>;
  * Returns the person's name if the protection knows their credential. It knows all sign-ins, the tokens that are older
  * than itself, the tokens that it lists, and any tokens that these create under their own name.
  */
-export function knownName(protection: TokenPolicy, person: Person): string | undefined {
-  const name = nameOf(person);
+export function getKnownName(protection: TokenPolicy, person: Person): string | undefined {
+  const name = getPersonName(person);
   const chain = getCredentialChain(protection, person);
   return chain.some((link) => isAccepted(protection, link)) && chain.every(({ sub }) => sub === name)
     ? name
@@ -20,25 +20,25 @@ export function knownName(protection: TokenPolicy, person: Person): string | und
 }
 
 /** Whether the protection knows the person's credential, and `names` includes them. */
-export function isAmong(names: readonly string[], protection: TokenPolicy, person: Person): boolean {
-  const name = knownName(protection, person);
+export function isListedPerson(names: readonly string[], protection: TokenPolicy, person: Person): boolean {
+  const name = getKnownName(protection, person);
   return name !== undefined && names.includes(name);
 }
 
 export function isApprover(protection: ProtectionRecord, person: Person): boolean {
-  return isAmong(protection.approvers, protection, person);
+  return isListedPerson(protection.approvers, protection, person);
 }
 
 /** Returns the other users who count as authors of whatever a token does, because the protection doesn't know it. */
-export function creatorsUnder(protection: TokenPolicy, person: Person): string[] {
+export function listTokenCreators(protection: TokenPolicy, person: Person): string[] {
   const names = new Set(getCredentialChain(protection, person).map(({ sub }) => sub));
-  return [...names].filter((name) => name !== nameOf(person));
+  return [...names].filter((name) => name !== getPersonName(person));
 }
 
 /** Whether one person could be behind both credentials. */
 export function isSamePerson(protection: TokenPolicy, first: Person, second: Person): boolean {
   const collectNames = (person: Person) =>
-    new Set([...namesOf(person), ...creatorsUnder(protection, person)]);
+    new Set([...listPersonNames(person), ...listTokenCreators(protection, person)]);
   return (
     isSameIdentity(first.identity, second.identity) ||
     !collectNames(first).isDisjointFrom(collectNames(second))
@@ -46,16 +46,16 @@ export function isSamePerson(protection: TokenPolicy, first: Person, second: Per
 }
 
 /** Returns the name on the caller's own token. */
-export function nameOf({ tokens: [ownToken] }: Person): string {
+export function getPersonName({ tokens: [ownToken] }: Person): string {
   return ownToken.sub;
 }
 
 /** Returns a credential and its creators, up to the first one that the protection accepts in its own right. */
-function getCredentialChain(protection: TokenPolicy, { tokens }: Person): readonly Link[] {
+function getCredentialChain(protection: TokenPolicy, { tokens }: Person): readonly CredentialLink[] {
   const last = tokens.findIndex((link) => isAccepted(protection, link));
   return last < 0 ? tokens : tokens.slice(0, last + 1);
 }
 
-function isAccepted({ createdTick, tokens }: TokenPolicy, { id, tick }: Link): boolean {
+function isAccepted({ createdTick, tokens }: TokenPolicy, { id, tick }: CredentialLink): boolean {
   return tick < createdTick || tokens.includes(id);
 }

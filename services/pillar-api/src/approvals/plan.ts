@@ -1,33 +1,38 @@
 import { ColonnadeError, type Compatibility, LIMITS, startCall } from '@colonnade/contracts';
-import { type Clock, type Mutation, type ProtectionRecord, readProposed } from '@colonnade/estate-store';
-import { newValueOf, pidOf } from '../effects/mutated.ts';
+import {
+  type Clock,
+  type Mutation,
+  type ProtectionRecord,
+  parseProposedWrite,
+} from '@colonnade/estate-store';
+import { getExistingPid, getNewValue } from '../effects/mutated.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Content, Door, Outcome } from '../estate/pipeline-types.ts';
+import type { ChangeOutcome, ChangeRequest, EntryPoint, ProposalContent } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { findScopesOfAuthority } from '../generated/rotate-authority.ts';
-import { digestOf } from '../git/report.ts';
+import { computePlanDigest } from '../git/report.ts';
 import type { Kms } from '../kms/kms.ts';
-import { asReviewed } from './emergencies.ts';
-import { type Facts, previewFacts } from './facts.ts';
-import { compareWithPresent, type Overtaken, withRegistrations } from './outdated.ts';
-import { isApprover, isSamePerson, nameOf, type Person } from './people.ts';
-import { authorsOf, type Proposal, refuseForGit } from './proposal.ts';
-import { storeReplayed } from './replay.ts';
+import { toReviewedProtection } from './emergencies.ts';
+import { type ApprovalFacts, previewFacts } from './facts.ts';
+import { compareWithCurrent, type OvertakenPillar, withRegistrations } from './outdated.ts';
+import { getPersonName, isApprover, isSamePerson, type Person } from './people.ts';
+import { findGitOnlyRefusal, listAuthors, type Proposal } from './proposal.ts';
+import { toStoredValue } from './replay.ts';
 
 /** A protection that holds a proposal, and the people whose approvals count toward it. */
-export type Need = { protection: ProtectionRecord; approvals: number; approvedBy: string[] };
+export type ApprovalRequirement = { protection: ProtectionRecord; approvals: number; approvedBy: string[] };
 
 /** The result of previewing an open proposal at a given clock. */
-export type Planned = {
+export type PlannedProposal = {
   clock: Clock;
-  content: Content;
-  change: Change;
+  content: ProposalContent;
+  change: ChangeRequest;
   /** Undefined if the proposal is outdated, and so is `facts`. */
-  outcome: Outcome | undefined;
-  facts?: Facts;
+  outcome: ChangeOutcome | undefined;
+  facts?: ApprovalFacts;
   digest: string;
-  needs: Need[];
+  needs: ApprovalRequirement[];
   /**
    * The reason the proposal cannot be applied. `precondition_failed` means that its records have changed, so it is
    * outdated.
@@ -35,12 +40,12 @@ export type Planned = {
   problem: ColonnadeError | undefined;
 };
 
-export type ReplayParts = {
+export type ReplayDeps = {
   estate: Estate;
   kms: Pick<Kms, 'changeFields' | 'listAuthorities'>;
   config: { requestBudgetMs: number };
 };
-type Deps = ReplayParts & { references: ReferenceCache; config: { compatibility?: Compatibility } };
+type Deps = ReplayDeps & { references: ReferenceCache; config: { compatibility?: Compatibility } };
 
 /**
  * @param emergencies those that are not acknowledged yet
@@ -50,19 +55,19 @@ export async function planProposal(
   deps: Deps,
   proposal: Proposal,
   emergencies: readonly Proposal[],
-): Promise<Planned> {
+): Promise<PlannedProposal> {
   const { store } = deps.estate;
   const { clock } = await readChanges(store, undefined);
   const text = await store.getProposed(proposal.id);
-  if (text === undefined || proposal.expiresAtMs <= Date.now()) throw notOpen(proposal);
+  if (text === undefined || proposal.expiresAtMs <= Date.now()) throw createNotOpenError(proposal);
   const stored = await withRegistrations(
     store,
-    await withAuthorityScopes(store, readProposed<Content>(text)),
+    await withAuthorityScopes(store, parseProposedWrite<ProposalContent>(text)),
   );
-  const freshness = await compareWithPresent(store, proposal, stored);
-  const buildOutdatedPlan = async (reason: string): Promise<Planned> => {
+  const freshness = await compareWithCurrent(store, proposal, stored);
+  const buildOutdatedPlan = async (reason: string): Promise<PlannedProposal> => {
     // The write that made this proposal outdated may have been its own apply.
-    if ((await store.getProposed(proposal.id)) === undefined) throw notOpen(proposal);
+    if ((await store.getProposed(proposal.id)) === undefined) throw createNotOpenError(proposal);
     const message = `the estate has changed since the proposal was made (${reason}); close it and propose again`;
     const problem = new ColonnadeError('precondition_failed', message, { reason: 'outdated' });
     const change = toChange(proposal, stored);
@@ -70,7 +75,7 @@ export async function planProposal(
       clock,
       content: stored,
       change,
-      digest: digestOf([text], undefined, []),
+      digest: computePlanDigest([text], undefined, []),
       needs: [],
       outcome: undefined,
       problem,
@@ -78,7 +83,7 @@ export async function planProposal(
   };
   if (freshness.outdated !== undefined) return await buildOutdatedPlan(freshness.outdated.why);
 
-  const content = await catchRefusal(withReplayed(deps, stored, freshness.overtaken));
+  const content = await catchRefusal(replayMutations(deps, stored, freshness.overtaken));
   if (content instanceof ColonnadeError) return await buildOutdatedPlan(content.message);
   const change = toChange(proposal, content);
   const preview = await catchRefusal(previewFacts(deps, change, proposal.since ?? clock.tick));
@@ -92,19 +97,23 @@ export async function planProposal(
   const { outcome, facts } = preview;
   const { effects, held, faults } = outcome;
   const problem =
-    refuseForGit(proposal) ?? faults.find(({ isRefused }) => isRefused)?.error ?? findSizeRefusal(facts);
+    findGitOnlyRefusal(proposal) ??
+    faults.find(({ isRefused }) => isRefused)?.error ??
+    findSizeRefusal(facts);
   const digest =
     proposal.since === undefined
-      ? digestOf([text], effects, held)
-      : digestOf([text, facts.hash], undefined, held);
-  const needs = held.map((protection) => needOf(asReviewed(protection, emergencies), proposal, digest));
+      ? computePlanDigest([text], effects, held)
+      : computePlanDigest([text, facts.hash], undefined, held);
+  const needs = held.map((protection) =>
+    computeApprovalRequirement(toReviewedProtection(protection, emergencies), proposal, digest),
+  );
   return { clock, content, change, outcome, facts, digest, problem, needs };
 }
 
-function toChange({ author }: Proposal, content: Content): Change {
+function toChange({ author }: Proposal, content: ProposalContent): ChangeRequest {
   return {
     door: content.door ?? guessEntryPoint(content),
-    actor: { name: nameOf(author), way: 'write', force: content.isForced },
+    actor: { name: getPersonName(author), way: 'write', force: content.isForced },
     mutations: content.mutations,
     events: content.events,
     bulk: content.staged && { audited: content.staged },
@@ -114,17 +123,17 @@ function toChange({ author }: Proposal, content: Content): Change {
 }
 
 /** Rebuilds the mutations of the pillars that have changed, so that they apply to the current versions. */
-export async function withReplayed(
-  { kms, config }: ReplayParts,
-  content: Content,
-  overtaken: ReadonlyMap<string, Overtaken>,
-): Promise<Content> {
+export async function replayMutations(
+  { kms, config }: ReplayDeps,
+  content: ProposalContent,
+  overtaken: ReadonlyMap<string, OvertakenPillar>,
+): Promise<ProposalContent> {
   const mutations: Mutation[] = [];
   for (const mutation of content.mutations) {
-    const { present, outline } = overtaken.get(pidOf(mutation) ?? '') ?? {};
-    const versions = present && { proposed: newValueOf(mutation), present };
+    const { present, outline } = overtaken.get(getExistingPid(mutation) ?? '') ?? {};
+    const versions = present && { proposed: getNewValue(mutation), present };
     const value =
-      outline && versions && (await storeReplayed(kms, outline, versions, startCall(config.requestBudgetMs)));
+      outline && versions && (await toStoredValue(kms, outline, versions, startCall(config.requestBudgetMs)));
     mutations.push(
       present === undefined ? mutation : ({ ...mutation, ...value, expectTick: present.tick } as Mutation),
     );
@@ -132,7 +141,7 @@ export async function withReplayed(
   return { ...content, mutations };
 }
 
-function findSizeRefusal({ pathCount }: Facts): ColonnadeError | undefined {
+function findSizeRefusal({ pathCount }: ApprovalFacts): ColonnadeError | undefined {
   if (pathCount <= LIMITS.proposalPaths) return undefined;
   const reason = `the proposal changes more than ${LIMITS.proposalPaths} paths in the pillars of protected minions`;
   return new ColonnadeError(
@@ -142,7 +151,7 @@ function findSizeRefusal({ pathCount }: Facts): ColonnadeError | undefined {
 }
 
 /** Infers the door of a proposal made before 0.4.0, which has no `door` field. */
-function guessEntryPoint({ mutations, staged, isForced }: Content): Door {
+function guessEntryPoint({ mutations, staged, isForced }: ProposalContent): EntryPoint {
   if (staged !== undefined) return isForced ? 'import' : 'git';
   const hasKind = (kind: string) => mutations.some((mutation) => mutation.kind.startsWith(kind));
   if (hasKind('minion.delete')) return 'minion';
@@ -151,7 +160,10 @@ function guessEntryPoint({ mutations, staged, isForced }: Content): Door {
 }
 
 /** Looks up the scopes again, because protected minions may have started using a CA since its rotation was proposed. */
-async function withAuthorityScopes(store: Estate['store'], content: Content): Promise<Content> {
+async function withAuthorityScopes(
+  store: Estate['store'],
+  content: ProposalContent,
+): Promise<ProposalContent> {
   const mutations = content.mutations.map(async (mutation) =>
     mutation.kind === 'authority.rotate'
       ? { ...mutation, scopes: await findScopesOfAuthority(store, mutation.id) }
@@ -160,7 +172,7 @@ async function withAuthorityScopes(store: Estate['store'], content: Content): Pr
   return { ...content, mutations: await Promise.all(mutations) };
 }
 
-export function notOpen({ state, ended }: Proposal): ColonnadeError {
+export function createNotOpenError({ state, ended }: Proposal): ColonnadeError {
   if (state === 'overridden')
     return new ColonnadeError(
       'conflict',
@@ -190,19 +202,23 @@ function catchRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {
  * Counts the approvals that a protection needs and has. A proposal from CI needs one extra, because its real author is
  * unknown and may be one of the approvers.
  */
-export function needOf(protection: ProtectionRecord, proposal: Proposal, digest: string): Need {
+export function computeApprovalRequirement(
+  protection: ProtectionRecord,
+  proposal: Proposal,
+  digest: string,
+): ApprovalRequirement {
   const { author, approvals } = proposal;
   const people: Person[] = [];
   for (const { person } of approvals.filter((approval) => approval.digest === digest))
-    if (mayApprove(protection, [...authorsOf(proposal), ...people], person)) people.push(person);
+    if (canApprove(protection, [...listAuthors(proposal), ...people], person)) people.push(person);
   return {
     protection,
     approvals: protection.approvals + (author.identity?.kind === 'ci' ? 1 : 0),
-    approvedBy: people.map(nameOf),
+    approvedBy: people.map(getPersonName),
   };
 }
 
 /** Whether the person is an approver and is not one of `others`. */
-export function mayApprove(protection: ProtectionRecord, others: readonly Person[], person: Person): boolean {
+export function canApprove(protection: ProtectionRecord, others: readonly Person[], person: Person): boolean {
   return isApprover(protection, person) && !others.some((other) => isSamePerson(protection, other, person));
 }

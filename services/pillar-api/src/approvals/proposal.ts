@@ -1,26 +1,26 @@
 import { randomBytes } from 'node:crypto';
 import { ColonnadeError, type EventType, type ProposalState, type ProposalView } from '@colonnade/contracts';
 import type { OutboxDraft, ProtectionRecord } from '@colonnade/estate-store';
-import type { Bookkeeping } from '../estate/estate.ts';
-import { estateEvent } from '../estate/estate-events.ts';
-import type { Closing, Proposal } from '../estate/stored-proposals.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import { nameOf, type Person } from './people.ts';
+import type { BookkeepingMutation } from '../estate/estate.ts';
+import { buildEstateEvent } from '../estate/estate-events.ts';
+import type { Proposal, ProposalCloseKind } from '../estate/stored-proposals.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { getPersonName, type Person } from './people.ts';
 
 export type { Proposal };
 
 /** Generates an ID that starts with the time, so that proposals sort in order of creation. */
 export function newProposalId(nowMs: number): string {
-  return idPrefixAt(nowMs) + randomBytes(2).toString('hex').slice(1);
+  return toProposalIdPrefix(nowMs) + randomBytes(2).toString('hex').slice(1);
 }
 
 /** Proposals made before this time have IDs that sort below the result. */
-export function idPrefixAt(atMs: number): string {
+export function toProposalIdPrefix(atMs: number): string {
   return Math.max(0, atMs).toString(36).padStart(9, '0');
 }
 
 /** Returns the person who made the proposal, followed by those who supplied its secrets. */
-export function authorsOf({ author, fileSecrets }: Proposal): Person[] {
+export function listAuthors({ author, fileSecrets }: Proposal): Person[] {
   return [author, ...(fileSecrets?.suppliers ?? [])];
 }
 
@@ -29,7 +29,7 @@ export function isWaiting({ state, ended, isForGit }: Proposal): boolean {
 }
 
 /** Applying a secret that is meant for the files would be drift, for which their own apply would be refused. */
-export function refuseForGit({ isForGit }: Proposal): ColonnadeError | undefined {
+export function findGitOnlyRefusal({ isForGit }: Proposal): ColonnadeError | undefined {
   const message =
     'this proposal only holds a secret for git; review the pull request with its !sealed line instead';
   return isForGit ? new ColonnadeError('conflict', message) : undefined;
@@ -39,23 +39,23 @@ export function refuseForGit({ isForGit }: Proposal): ColonnadeError | undefined
  * Builds the mutation that stores a proposal and the event that announces it.
  * @param proposal has the `tick` that it was read at, or 0 if it is new
  */
-export function putProposal(
+export function buildProposalWrite(
   { id, state, pids, tick, ...details }: Proposal,
   event: { type: Extract<EventType, `proposal.${string}`>; by: string },
   content?: string,
-): { mutations: Bookkeeping[]; events: OutboxDraft[] } {
+): { mutations: BookkeepingMutation[]; events: OutboxDraft[] } {
   if (state === 'overridden' && tick > 0) details.writtenTick ??= tick;
   const record = { id, state, pids: state === 'open' ? pids : [], about: JSON.stringify(details) };
-  const mutation: Bookkeeping = { kind: 'proposal.put', expect: tick || 'absent', record, content };
+  const mutation: BookkeepingMutation = { kind: 'proposal.put', expect: tick || 'absent', record, content };
   const { author, reason, protections } = details;
   const data = {
     id,
-    author: nameOf(author),
+    author: getPersonName(author),
     by: event.by,
     reason,
     protections: details.isForGit ? [] : protections.map((protection) => protection.id),
   };
-  return { mutations: [mutation], events: [estateEvent(event.type, `/proposals/${id}`, data)] };
+  return { mutations: [mutation], events: [buildEstateEvent(event.type, `/proposals/${id}`, data)] };
 }
 
 export function endProposal(
@@ -63,13 +63,13 @@ export function endProposal(
   state: ProposalState,
   by: string,
   reason?: string,
-  how?: Closing,
+  how?: ProposalCloseKind,
 ): Proposal {
   return { ...proposal, state, ended: { by, atMs: Date.now(), reason, how } };
 }
 
 /** Returns the overridden protections that still need an acknowledgment. */
-export function unacknowledged({
+export function listUnacknowledgedProtections({
   state,
   ended,
   protections,
@@ -80,7 +80,7 @@ export function unacknowledged({
 }
 
 /** Acknowledges an emergency change under the given protections, and ends it if no others are left. */
-export function acknowledge(
+export function acknowledgeEmergency(
   proposal: Proposal,
   ids: readonly string[],
   by: string,
@@ -88,7 +88,7 @@ export function acknowledge(
 ): Proposal {
   const added = ids.map((protection) => ({ protection, by, atMs: Date.now() }));
   const next = { ...proposal, acknowledged: [...(proposal.acknowledged ?? []), ...added] };
-  return unacknowledged(next).length > 0 ? next : endProposal(next, 'overridden', by, reason);
+  return listUnacknowledgedProtections(next).length > 0 ? next : endProposal(next, 'overridden', by, reason);
 }
 
 export function viewChanges({ changes, moves = [] }: Proposal): ProposalView['changes'] {
@@ -105,17 +105,19 @@ export function viewProposal(proposal: Proposal): ProposalView {
     state,
     waiting: isWaiting(proposal),
     reason,
-    author: nameOf(proposal.author),
-    created_at: viewTime(proposal.createdAtMs),
-    expires_at: viewTime(proposal.expiresAtMs),
+    author: getPersonName(proposal.author),
+    created_at: toIsoTime(proposal.createdAtMs),
+    expires_at: toIsoTime(proposal.expiresAtMs),
     protections: proposal.protections.map((protection) => protection.id),
     unacknowledged:
-      state === 'overridden' ? unacknowledged(proposal).map((protection) => protection.id) : undefined,
+      state === 'overridden'
+        ? listUnacknowledgedProtections(proposal).map((protection) => protection.id)
+        : undefined,
     changes: viewChanges(proposal),
     changes_more: proposal.changesMore,
     approvals: proposal.approvals.map(({ person, digest, atMs, reason: approvalReason }) => ({
-      by: nameOf(person),
-      at: viewTime(atMs),
+      by: getPersonName(person),
+      at: toIsoTime(atMs),
       digest,
       reason: approvalReason,
     })),
@@ -123,7 +125,7 @@ export function viewProposal(proposal: Proposal): ProposalView {
     commit,
     sealed: state === 'open' ? proposal.sealed : undefined,
     for_git: proposal.isForGit,
-    ended: ended && { by: ended.by, at: viewTime(ended.atMs), reason: ended.reason, how: ended.how },
+    ended: ended && { by: ended.by, at: toIsoTime(ended.atMs), reason: ended.reason, how: ended.how },
     clock: proposal.tick,
   };
 }

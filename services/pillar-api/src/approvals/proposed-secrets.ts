@@ -1,13 +1,24 @@
-import { ColonnadeError, isWholeSecret, missing, type ProposalPlan, readOutline } from '@colonnade/contracts';
-import { deferredOf, type Mutation, type PillarDraft, readProposed } from '@colonnade/estate-store';
-import { pidOf, pillarAfter, writtenPidOf } from '../effects/mutated.ts';
+import {
+  ColonnadeError,
+  isWholeSecret,
+  missingRecordOptions,
+  type ProposalPlan,
+  readOutline,
+} from '@colonnade/contracts';
+import {
+  getDeferredStep,
+  type Mutation,
+  type PillarDraft,
+  parseProposedWrite,
+} from '@colonnade/estate-store';
+import { computePillarAfter, getExistingPid, getWrittenPid } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import { nameEnv } from '../estate/name-env.ts';
-import type { Content } from '../estate/pipeline-types.ts';
-import { readProposal } from '../estate/stored-proposals.ts';
-import { hasOtherSecrets } from './describe.ts';
-import { compareWithPresent } from './outdated.ts';
-import { type ReplayParts, withReplayed } from './plan.ts';
+import { describePillarenv } from '../estate/name-env.ts';
+import type { ProposalContent } from '../estate/pipeline-types.ts';
+import { parseProposal } from '../estate/stored-proposals.ts';
+import { hasChangedSecrets } from './describe.ts';
+import { compareWithCurrent } from './outdated.ts';
+import { type ReplayDeps, replayMutations } from './plan.ts';
 
 type Store = Estate['store'];
 type PillarVersions = { before: PillarDraft | undefined; after: PillarDraft };
@@ -21,11 +32,18 @@ export async function listProposedSecrets(
   for (const mutation of mutations) {
     const versions = await readPillarVersions(store, mutation);
     // A deferred move has no ciphertext for its new place yet.
-    if (!versions?.after.isSecret || deferredOf(mutation)?.step === 'move') continue;
+    if (!versions?.after.isSecret || getDeferredStep(mutation)?.step === 'move') continue;
     const { before, after } = versions;
-    if (!deferredOf(mutation) && (!hasOtherSecrets(before, after) || onlyRemoves(before, after))) continue;
+    if (!getDeferredStep(mutation) && (!hasChangedSecrets(before, after) || onlyRemoves(before, after)))
+      continue;
     const { pid, name, pillarenv } = after;
-    secrets.push({ pid, name, pillarenv, scope: nameEnv(pillarenv), is_whole: isWholeSecret(after) });
+    secrets.push({
+      pid,
+      name,
+      pillarenv,
+      scope: describePillarenv(pillarenv),
+      is_whole: isWholeSecret(after),
+    });
   }
   return secrets;
 }
@@ -44,33 +62,33 @@ function onlyRemoves(before: PillarDraft | undefined, after: PillarDraft): boole
  * @throws ColonnadeError `not_found` | `conflict` if the proposal has ended | errors from crypto-kms
  */
 export async function readProposedPillar(
-  deps: ReplayParts,
+  deps: ReplayDeps,
   id: string,
   pid: string,
 ): Promise<PillarVersions & { tick: number; since: number; isTransfer: boolean }> {
   const { store } = deps.estate;
   const proposal = await store.getProposal(id);
   if (proposal === undefined)
-    throw new ColonnadeError('not_found', 'there is no such proposal', missing('proposal'));
+    throw new ColonnadeError('not_found', 'there is no such proposal', missingRecordOptions('proposal'));
   const text = await store.getProposed(id);
   if (text === undefined)
     throw new ColonnadeError('conflict', 'the proposal is not open, so it no longer holds any values');
-  const stored = readProposed<Content>(text);
+  const stored = parseProposedWrite<ProposalContent>(text);
   const pillarContent = {
     ...stored,
-    mutations: stored.mutations.filter((candidate) => writtenPidOf(candidate) === pid),
+    mutations: stored.mutations.filter((candidate) => getWrittenPid(candidate) === pid),
   };
-  const freshness = await compareWithPresent(store, readProposal(proposal), pillarContent);
+  const freshness = await compareWithCurrent(store, parseProposal(proposal), pillarContent);
   const {
     mutations: [mutation],
   } =
     freshness.outdated === undefined
-      ? await withReplayed(deps, pillarContent, freshness.overtaken)
+      ? await replayMutations(deps, pillarContent, freshness.overtaken)
       : pillarContent;
   const versions = mutation && (await readPillarVersions(store, mutation));
   if (versions === undefined)
     throw new ColonnadeError('not_found', 'the proposal does not write this pillar');
-  const { since = proposal.tick } = readProposal(proposal);
+  const { since = proposal.tick } = parseProposal(proposal);
   const before = (await store.getPillar(pid)) ?? versions.before;
   const isTransfer = mutation?.kind === 'pillar.move' || mutation?.kind === 'pillar.restore';
   return { ...versions, before, tick: proposal.tick, since, isTransfer };
@@ -78,10 +96,10 @@ export async function readProposedPillar(
 
 /** `before` is the version that the mutation is based on, which may have been replaced, moved or deleted since. */
 async function readPillarVersions(store: Store, mutation: Mutation): Promise<PillarVersions | undefined> {
-  const pid = pidOf(mutation);
+  const pid = getExistingPid(mutation);
   const tick = 'expectTick' in mutation ? mutation.expectTick : undefined;
   const before = pid === undefined ? undefined : await readBase(store, pid, tick);
-  const after = pillarAfter(mutation, before);
+  const after = computePillarAfter(mutation, before);
   return after && { before, after };
 }
 

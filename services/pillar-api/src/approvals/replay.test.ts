@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
-import { orderedText, parseValue } from '@colonnade/value';
-import { replay } from './replay.ts';
+import { parseValue, stringifyOrdered } from '@colonnade/value';
+import { replayEdits } from './replay.ts';
 
 /** Replays outlines written as single-quoted JSON. Returns the result in that form, or the path of the conflict. */
 function replayOutlines(...outlines: [base: string, proposed: string, present: string]): string {
@@ -10,10 +10,10 @@ function replayOutlines(...outlines: [base: string, proposed: string, present: s
     const value = parseValue(text.replaceAll("'", '"'));
     return { value: joinOutline(parseValue('{"$enc":{}}'), { value, hidden: false }), isSecret: true };
   };
-  const result = replay(toStored(outlines[0]), toStored(outlines[1]), toStored(outlines[2]));
+  const result = replayEdits(toStored(outlines[0]), toStored(outlines[1]), toStored(outlines[2]));
   return 'conflict' in result
     ? `at ${result.conflict.join(':')}`
-    : orderedText(result.value).replaceAll('"', "'");
+    : stringifyOrdered(result.value).replaceAll('"', "'");
 }
 
 test('combines edits of different paths, at any depth', () => {

@@ -1,34 +1,34 @@
 // Carries a proposal's edits of a pillar over to its current value.
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  getSealedPart,
   hasOutline,
   isWholeSecret,
   joinOutline,
   type Outline,
   readOutline,
-  sealedPart,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
-  entriesOf,
   isMapping,
-  objectOf,
+  orderedEntries,
+  toOrderedObject,
   type Value,
   type ValueObject,
   valuesIdentical,
 } from '@colonnade/value';
 import {
+  buildGenerateMarker,
+  getGeneratedState,
+  getRecipe,
   isMarker,
+  listMarkers,
+  listSealedFields,
   mapMarkers,
-  markersIn,
-  outlineOf,
-  plainOf,
-  recipeOf,
-  type Step,
-  sealedIn,
-  stateOf,
-  withState,
+  outlineToValue,
+  type PathStep,
+  valueToOutline,
 } from '@colonnade/value/outline';
 import type { Kms } from '../kms/kms.ts';
 import { checkStoredSize } from '../secrets/outlines/plan.ts';
@@ -37,13 +37,13 @@ type StoredValue = Pick<PillarRecord, 'value' | 'isSecret'>;
 type OptionalValue = Value | undefined;
 
 /** The outline with both sets of edits, or the first path that both have changed. */
-export type Replayed = Outline | { conflict: readonly Step[] };
+export type ReplayResult = Outline | { conflict: readonly PathStep[] };
 
 /**
  * Replays the edits that lead from `base` to `proposed` on `current`. Each edited path must still have its old value,
  * apart from rotations. A list counts as one value, and so does a whole secret.
  */
-export function replay(base: StoredValue, proposed: StoredValue, current: StoredValue): Replayed {
+export function replayEdits(base: StoredValue, proposed: StoredValue, current: StoredValue): ReplayResult {
   if ([base, proposed, current].some(isWholeSecret)) return { conflict: [] };
   const [baseOutline, proposedOutline, currentOutline] = [base, proposed, current].map(getOutline) as [
     Outline,
@@ -51,7 +51,7 @@ export function replay(base: StoredValue, proposed: StoredValue, current: Stored
     Outline,
   ];
   const rotate = createRotationMapper(baseOutline.value, currentOutline.value);
-  const conflicts: (readonly Step[])[] = [];
+  const conflicts: (readonly PathStep[])[] = [];
   const value =
     mergeThreeWay(
       rotate(baseOutline.value),
@@ -87,18 +87,18 @@ export function isOnlyRotated(base: StoredValue, current: StoredValue): boolean 
  * secret fields.
  * @throws ColonnadeError `value_invalid` | errors from crypto-kms
  */
-export async function storeReplayed(
+export async function toStoredValue(
   kms: Pick<Kms, 'changeFields'>,
   outline: Outline,
   { proposed, present }: { proposed: Value; present: PillarRecord },
-  call: Call,
+  call: CallContext,
 ): Promise<StoredValue> {
-  const plain = outline.hidden ? undefined : plainOf(outline.value);
+  const plain = outline.hidden ? undefined : outlineToValue(outline.value);
   if (plain !== undefined) return { value: plain, isSecret: false };
-  const requiredIds = new Set(sealedIn(outline.value).map(({ id }) => id));
+  const requiredIds = new Set(listSealedFields(outline.value).map(({ id }) => id));
   const getSealedIds = (stored: Value) => new Set(readOutline(stored)?.sealed.map(({ id }) => id));
   const selectFields = (stored: Value, ids: Set<string>) =>
-    ids.size === 0 ? undefined : { enc: sealedPart(stored), ids: [...ids] };
+    ids.size === 0 ? undefined : { enc: getSealedPart(stored), ids: [...ids] };
   const combineFields = async () => {
     const keep = selectFields(present.value, requiredIds.intersection(getSealedIds(present.value)));
     const also = selectFields(proposed, requiredIds.difference(getSealedIds(present.value)));
@@ -121,22 +121,23 @@ function explainOlderKms(error: unknown): never {
 }
 
 function getOutline({ value }: StoredValue): Outline {
-  return readOutline(value) ?? { value: outlineOf(value), hidden: false };
+  return readOutline(value) ?? { value: valueToOutline(value), hidden: false };
 }
 
 /** Returns a function that gives an outline the generated values that were rotated between `base` and `current`. */
 function createRotationMapper(base: Value, current: Value): (outline: Value) => Value {
   const [baseRecipes, currentRecipes] = [base, current].map((outline) => {
-    const recipes = markersIn(outline).filter(({ tag }) => tag === '!generate');
-    return new Map(recipes.map(({ marker }) => [stateOf(marker)?.id, marker]));
+    const recipes = listMarkers(outline).filter(({ tag }) => tag === '!generate');
+    return new Map(recipes.map(({ marker }) => [getGeneratedState(marker)?.id, marker]));
   });
   return (outline) =>
     mapMarkers(outline, ({ tag, marker }) => {
-      const state = tag === '!generate' ? stateOf(marker) : undefined;
+      const state = tag === '!generate' ? getGeneratedState(marker) : undefined;
       const [before, after] = [baseRecipes?.get(state?.id), currentRecipes?.get(state?.id)];
       if (state === undefined || before === undefined || after === undefined) return marker;
-      const isRotated = isSame(state, stateOf(before)) && isSame(recipeOf(before), recipeOf(after));
-      return isRotated ? withState(recipeOf(marker), stateOf(after) ?? state) : marker;
+      const isRotated =
+        isSame(state, getGeneratedState(before)) && isSame(getRecipe(before), getRecipe(after));
+      return isRotated ? buildGenerateMarker(getRecipe(marker), getGeneratedState(after) ?? state) : marker;
     });
 }
 
@@ -144,8 +145,8 @@ function mergeThreeWay(
   base: OptionalValue,
   proposed: OptionalValue,
   current: OptionalValue,
-  path: Step[],
-  conflicts: (readonly Step[])[],
+  path: PathStep[],
+  conflicts: (readonly PathStep[])[],
 ): OptionalValue {
   if (isSame(base, proposed)) return current;
   if (isSame(base, current)) return proposed;
@@ -154,10 +155,10 @@ function mergeThreeWay(
     return current;
   }
   const [baseFields, proposedFields, currentFields] = [base, proposed, current].map(
-    (mapping) => new Map(entriesOf(mapping)),
+    (mapping) => new Map(orderedEntries(mapping)),
   );
   const keys = new Set([current, proposed, base].flatMap(listKeys));
-  return objectOf(
+  return toOrderedObject(
     [...keys].flatMap((key): [string, Value][] => {
       const value = mergeThreeWay(
         baseFields?.get(key),
@@ -179,7 +180,7 @@ function hasReorderedKeys(base: ValueObject, proposed: ValueObject): boolean {
 }
 
 function listKeys(mapping: ValueObject): string[] {
-  return entriesOf(mapping).map(([key]) => key);
+  return orderedEntries(mapping).map(([key]) => key);
 }
 
 function hasFields(value: OptionalValue): value is ValueObject {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ChangeRow, LIMITS, permissionsOf, type SignInSettings } from '@colonnade/contracts';
+import { type ChangeRow, getRolePermissions, LIMITS, type SignInSettings } from '@colonnade/contracts';
 import {
-  findHits,
+  findProtectionHits,
   HeldError,
   type Mutation,
   openSqliteStore,
@@ -13,13 +13,13 @@ import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { RecordChange } from '../estate/pipeline-types.ts';
 import { prepareApply } from './apply.ts';
-import { checkReadable } from './draft.ts';
+import { assertReviewable } from './draft.ts';
 import type { Person } from './people.ts';
-import { needOf, type Planned } from './plan.ts';
+import { computeApprovalRequirement, type PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
-import { findAcknowledgeable, refuseApproval } from './rights.ts';
-import { planWithStanding } from './standing.ts';
-import { closeExpired } from './upkeep.ts';
+import { findAcknowledgeable, findApprovalRefusal } from './rights.ts';
+import { planWithCurrentRights } from './standing.ts';
+import { closeExpiredProposals } from './upkeep.ts';
 
 const PROD: ProtectionRecord = {
   id: 'prod',
@@ -46,13 +46,13 @@ const buildProposal = (author: Person, overrides: Partial<Proposal> = {}) =>
 function buildReviewer(person: Person, signInSettings?: SignInSettings) {
   const [{ sub, tick }] = person.tokens;
   const identity = tick === 0 ? person.identity : undefined;
-  const principal = { sub, identity, access: { whole: permissionsOf(['viewer']) } } as Principal;
+  const principal = { sub, identity, access: { whole: getRolePermissions(['viewer']) } } as Principal;
   return { principal, person, signInSettings };
 }
 
 test('with sign-in, only a signed-in person can approve, and a token counts as its creator whatever its name', () => {
   const getRefusal = (approver: Person, author: Person) =>
-    refuseApproval(buildReviewer(approver, WITH_PEOPLE), buildProposal(author), [PROD])?.message;
+    findApprovalRefusal(buildReviewer(approver, WITH_PEOPLE), buildProposal(author), [PROD])?.message;
   assert.equal(getRefusal(buildSignedInPerson('lead'), buildSignedInPerson('deputy')), undefined);
   assert.match(
     getRefusal(buildOldTokenHolder('lead'), buildSignedInPerson('deputy')) ?? '',
@@ -73,12 +73,12 @@ test('the supplier of a secret can neither approve nor acknowledge the apply tha
     approvals: [lead, deputy].map((person) => ({ person, digest: 'd', atMs: 0 })),
   });
   assert.match(
-    String(refuseApproval(buildReviewer(lead), proposal, [PROD])),
+    String(findApprovalRefusal(buildReviewer(lead), proposal, [PROD])),
     /you supplied one of its secrets/u,
   );
   assert.match(String(findAcknowledgeable(buildReviewer(lead), proposal, [PROD])), /you supplied/u);
-  assert.equal(refuseApproval(buildReviewer(deputy), proposal, [PROD]), undefined);
-  assert.deepEqual(needOf(PROD, proposal, 'd').approvedBy, ['deputy']);
+  assert.equal(findApprovalRefusal(buildReviewer(deputy), proposal, [PROD]), undefined);
+  assert.deepEqual(computeApprovalRequirement(PROD, proposal, 'd').approvedBy, ['deputy']);
 });
 
 test('an approver with two tokens counts once', () => {
@@ -95,7 +95,8 @@ test('an approver with two tokens counts once', () => {
     atMs: 0,
   }));
   assert.deepEqual(
-    needOf(PROD, buildProposal(buildOldTokenHolder('author'), { approvals }), 'd').approvedBy,
+    computeApprovalRequirement(PROD, buildProposal(buildOldTokenHolder('author'), { approvals }), 'd')
+      .approvedBy,
     ['lead'],
   );
 });
@@ -119,7 +120,7 @@ test('after seven days, a current approver can acknowledge an emergency, or anot
   const successor = buildReviewer({ tokens: [{ id: 'new', sub: 'successor', tick: 20 }, ...author.tokens] });
   const buildAdmin = (person: Person) => ({
     ...buildReviewer(person),
-    principal: { access: { whole: permissionsOf(['admin']) } } as Principal,
+    principal: { access: { whole: getRolePermissions(['admin']) } } as Principal,
   });
   const allowedAfter = (ageMs: number) => {
     const emergency = buildProposal(author, { createdAtMs: Date.now() - ageMs });
@@ -150,10 +151,10 @@ test('an expired token no longer approves, and a deleted one no longer proposes'
     digest: 'd',
     atMs: 0,
   }));
-  const { needs, problem } = await planWithStanding(
+  const { needs, problem } = await planWithCurrentRights(
     deps,
     buildProposal(buildOldTokenHolder('author', 'deleted'), { approvals }),
-    async (proposal) => ({ needs: [needOf(PROD, proposal, 'd')] }) as Planned,
+    async (proposal) => ({ needs: [computeApprovalRequirement(PROD, proposal, 'd')] }) as PlannedProposal,
   );
   assert.deepEqual(needs[0]?.approvedBy, ['lead']);
   assert.match(problem?.message ?? '', /their token was deleted\./u);
@@ -161,7 +162,7 @@ test('an expired token no longer approves, and a deleted one no longer proposes'
 
 test('a bearer token that 0.3.0 stored without an identity is the person with that subject', () => {
   const author: Person = { tokens: [{ id: '', sub: 'u1', tick: 0 }] };
-  const refusal = refuseApproval(
+  const refusal = findApprovalRefusal(
     buildReviewer(buildSignedInPerson('lead', 'u1'), WITH_PEOPLE),
     buildProposal(author),
     [PROD],
@@ -181,7 +182,7 @@ test('closes only the proposals that have expired', async () => {
     },
   );
   const written: unknown[] = [];
-  const deps: Parameters<typeof closeExpired>[0] = {
+  const deps: Parameters<typeof closeExpiredProposals>[0] = {
     store: { listProposals: async () => ({ rows, next: undefined }) },
     async write({ mutations: [mutation] }) {
       if (mutation?.kind === 'proposal.put')
@@ -189,9 +190,9 @@ test('closes only the proposals that have expired', async () => {
       return { replayed: false, clock: { incarnation: '', tick: 8 }, atMs: 0 };
     },
   };
-  await closeExpired(deps, { trustedNowMs: () => undefined });
+  await closeExpiredProposals(deps, { trustedNowMs: () => undefined });
   assert.equal(written.length, 0);
-  await closeExpired(deps, { trustedNowMs: Date.now });
+  await closeExpiredProposals(deps, { trustedNowMs: Date.now });
   assert.deepEqual(written, [['old', 'closed', 7]]);
 });
 
@@ -199,12 +200,12 @@ test('an approver must be able to read the whole estate, and only an admin can a
   const lead = buildReviewer(buildOldTokenHolder('lead'));
   const scoped = {
     ...lead,
-    principal: { ...lead.principal, access: { whole: permissionsOf([]) } } as Principal,
+    principal: { ...lead.principal, access: { whole: getRolePermissions([]) } } as Principal,
   };
   const unheld = buildProposal(buildOldTokenHolder('author'), { protections: [] });
   assert.deepEqual(
     [
-      refuseApproval(scoped, unheld, [PROD])?.message,
+      findApprovalRefusal(scoped, unheld, [PROD])?.message,
       (findAcknowledgeable(lead, unheld, []) as Error).message,
     ],
     ['an approver must be able to read the whole estate', 'only an admin can do this'],
@@ -215,7 +216,7 @@ test('refuses a proposal that an approver could not review in full', () => {
   const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'a' } as ChangeRow;
   const getOutcome = ({ kind = 'pillar', more = 0, bytes = 0, rows = [row] }) => {
     try {
-      checkReadable({ records: [{ kind } as RecordChange], more }, 'x'.repeat(bytes), rows);
+      assertReviewable({ records: [{ kind } as RecordChange], more }, 'x'.repeat(bytes), rows);
       return 'ok';
     } catch (error) {
       return (error as { code?: string }).code;
@@ -236,7 +237,7 @@ test('refuses a proposal that an approver could not review in full', () => {
 test('a proposal is applied only if no shared scope has changed since it was planned', async () => {
   const deps = { estate: { store: {} }, config: {} };
   const content = { mutations: [], events: [] };
-  const plan = { clock: { tick: 7 }, content, change: content, needs: [] } as unknown as Planned;
+  const plan = { clock: { tick: 7 }, content, change: content, needs: [] } as unknown as PlannedProposal;
   const author = buildOldTokenHolder('author');
   const proposal = buildProposal(author, { id: 'one', reason: 'Why' });
   const { change } = await prepareApply(deps as never, proposal, plan, buildReviewer(author) as never);
@@ -267,12 +268,12 @@ test('a protection of all minions holds any change that reaches a minion, and ev
     hasMinion: () => true,
     listChildren: () => [],
   };
-  const findHitsFor = async (change: Partial<Parameters<typeof findHits>[1]>) => {
+  const findHitsFor = async (change: Partial<Parameters<typeof findProtectionHits>[1]>) => {
     const protections = [
       { ...PROD, id: 'all' },
       { ...PROD, collection: 'prod' },
     ];
-    const hits = await findHits(
+    const hits = await findProtectionHits(
       protections,
       { scopes: [], collections: [[], []], minions: new Map(), ...change },
       fleet,

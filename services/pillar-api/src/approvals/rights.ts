@@ -1,36 +1,43 @@
 import { ColonnadeError, LIMITS, type SignInSettings } from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Reviewed } from './emergencies.ts';
-import { creatorsUnder, isApprover, isSamePerson, knownName, nameOf, type Person } from './people.ts';
-import { mayApprove } from './plan.ts';
-import { authorsOf, type Proposal, unacknowledged } from './proposal.ts';
+import type { ReviewedProtection } from './emergencies.ts';
+import {
+  getKnownName,
+  getPersonName,
+  isApprover,
+  isSamePerson,
+  listTokenCreators,
+  type Person,
+} from './people.ts';
+import { canApprove } from './plan.ts';
+import { listAuthors, listUnacknowledgedProtections, type Proposal } from './proposal.ts';
 
 // Permission checks for proposals. Each `refuse` function returns an error, or undefined if the action is allowed.
 
 export type Reviewer = { principal: Principal; person: Person; signInSettings: SignInSettings | undefined };
 type OptionalRefusal = ColonnadeError | undefined;
 
-export function readsAll({ access }: Principal): boolean {
+export function canReadEstate({ access }: Principal): boolean {
   return access.whole.has('estate:read');
 }
 
 export function isAuthor({ sub }: Principal, { author }: Proposal): boolean {
-  return nameOf(author) === sub;
+  return getPersonName(author) === sub;
 }
 
 /** Allows only an approver of at least one of the protections, and never one of the proposal's authors. */
-export function refuseApproval(
+export function findApprovalRefusal(
   reviewer: Reviewer,
   proposal: Proposal,
-  protections: readonly Reviewed[],
+  protections: readonly ReviewedProtection[],
 ): OptionalRefusal {
-  const [{ author }, authors] = [proposal, authorsOf(proposal)];
+  const [{ author }, authors] = [proposal, listAuthors(proposal)];
   const { person } = reviewer;
   if (protections.length === 0)
     return new ColonnadeError('conflict', 'no protection holds this proposal, so it needs no approval');
   const refusal = findReviewerRefusal(reviewer);
-  if (refusal !== undefined || protections.some((protection) => mayApprove(protection, authors, person)))
+  if (refusal !== undefined || protections.some((protection) => canApprove(protection, authors, person)))
     return refusal;
   const selfApprovedProtection = protections.find((protection) => isSamePerson(protection, author, person));
   if (selfApprovedProtection !== undefined)
@@ -47,7 +54,7 @@ export function refuseApproval(
       `the emergency change ${unreviewedProtection.awaits} edited the protection ${unreviewedProtection.id}. Until it is acknowledged, only the approvers and tokens from before it count, and you are not among them`,
     );
   const approvers = [...new Set(protections.flatMap((protection) => protection.approvers))].join(', ');
-  const olderProtection = protections.find((protection) => knownName(protection, person) === undefined);
+  const olderProtection = protections.find((protection) => getKnownName(protection, person) === undefined);
   const hint =
     olderProtection === undefined
       ? ''
@@ -58,22 +65,22 @@ export function refuseApproval(
 function findReviewerRefusal({ principal, signInSettings }: Reviewer): OptionalRefusal {
   if (signInSettings?.people !== undefined && principal.identity?.kind !== 'person')
     return createForbiddenError('only a person who has signed in can do this: run "colonnade login"');
-  return readsAll(principal)
+  return canReadEstate(principal)
     ? undefined
     : createForbiddenError('an approver must be able to read the whole estate');
 }
 
 /** Explains why two different names count as one person, if a token's creator is the reason. */
 function explainAuthors(protection: ProtectionRecord, author: Person, person: Person): string {
-  if (nameOf(author) === nameOf(person)) return '';
+  if (getPersonName(author) === getPersonName(person)) return '';
   const explain = (possessive: string, holder: Person) => {
-    const creators = creatorsUnder(protection, holder).join(' and ');
+    const creators = listTokenCreators(protection, holder).join(' and ');
     return creators && ` ${possessive} token is newer than the protection, so it counts as ${creators} too.`;
   };
   return explain('Your', person) + explain("The author's", author);
 }
 
-export function refuseApply(
+export function findApplyRefusal(
   { principal, person }: Reviewer,
   proposal: Proposal,
   protections: readonly ProtectionRecord[],
@@ -83,12 +90,12 @@ export function refuseApply(
   return createForbiddenError('only its author or an approver can do this');
 }
 
-export function refuseClose(
+export function findCloseRefusal(
   reviewer: Reviewer,
   proposal: Proposal,
   protections: readonly ProtectionRecord[],
 ): OptionalRefusal {
-  return isAdmin(reviewer) ? undefined : refuseApply(reviewer, proposal, protections);
+  return isAdmin(reviewer) ? undefined : findApplyRefusal(reviewer, proposal, protections);
 }
 
 /**
@@ -102,14 +109,14 @@ export function findAcknowledgeable(
   proposal: Proposal,
   currentProtections: readonly ProtectionRecord[],
 ): string[] | ColonnadeError {
-  const [{ createdAtMs }, authors] = [proposal, authorsOf(proposal)];
+  const [{ createdAtMs }, authors] = [proposal, listAuthors(proposal)];
   const { person } = reviewer;
-  const pending = unacknowledged(proposal);
+  const pending = listUnacknowledgedProtections(proposal);
   if (pending.length === 0) return isAdmin(reviewer) ? [] : createForbiddenError('only an admin can do this');
   const isLate = Date.now() >= createdAtMs + LIMITS.proposalMs;
   const isSuccessor = (previous: ProtectionRecord) => {
     const current = currentProtections.find(({ id }) => id === previous.id);
-    if (current !== undefined) return mayApprove(current, authors, person);
+    if (current !== undefined) return canApprove(current, authors, person);
     return (
       isAdmin(reviewer) &&
       !authors.some((author) =>
@@ -118,10 +125,10 @@ export function findAcknowledgeable(
     );
   };
   const ids = pending
-    .filter((protection) => mayApprove(protection, authors, person) || (isLate && isSuccessor(protection)))
+    .filter((protection) => canApprove(protection, authors, person) || (isLate && isSuccessor(protection)))
     .map(({ id }) => id);
   return (
-    (ids.length > 0 ? findReviewerRefusal(reviewer) : refuseApproval(reviewer, proposal, pending)) ?? ids
+    (ids.length > 0 ? findReviewerRefusal(reviewer) : findApprovalRefusal(reviewer, proposal, pending)) ?? ids
   );
 }
 

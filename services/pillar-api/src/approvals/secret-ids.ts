@@ -2,25 +2,25 @@
 import { hash } from 'node:crypto';
 import { type Authority, ENC_MARKER, joinOutline, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
-import { objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { stringifyOrdered, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import {
-  contentOf,
+  buildGenerateMarker,
+  createMarker,
+  getGeneratedState,
+  getMarkerContent,
+  getRecipe,
+  listMarkers,
   mapMarkers,
-  markerOf,
-  markersIn,
-  recipeOf,
-  stateOf,
-  withState,
 } from '@colonnade/value/outline';
-import type { Watcher } from '../effects/effects.ts';
-import { targetsOf } from '../effects/graph.ts';
-import { GENERATOR } from '../estate/pipeline-types.ts';
-import { certificatesIn } from '../generated/slots.ts';
+import type { EffectsWatcher } from '../effects/effects.ts';
+import { findReferenceTargets } from '../effects/graph.ts';
+import { GENERATOR_AUTHOR } from '../estate/pipeline-types.ts';
+import { listCertificateRecipes } from '../generated/slots.ts';
 
 const MAX_VERSIONS_SEARCHED = 100;
 const FIELD_ID_LENGTH = 12;
 
-export type SecretIds = Pick<Watcher, 'prepare' | 'identify'> & {
+export type SecretIds = Pick<EffectsWatcher, 'prepare' | 'identify'> & {
   /** Returns the tick at which a user last changed a pillar's secrets, or 0 if no one has since the proposal. */
   findReplacement(pillar: PillarRecord): Promise<number>;
 };
@@ -54,7 +54,7 @@ export function createSecretIds(
     const replacement = versions.find((version, i) => {
       const earlier = versions[i + 1];
       if (version.tick <= since) return true;
-      const isGenerated = version.updatedBy === GENERATOR && !reasons.has(version.tick);
+      const isGenerated = version.updatedBy === GENERATOR_AUTHOR && !reasons.has(version.tick);
       // The oldest version that was read may hide a user's change, unless it is a minion's first generated value.
       if (earlier === undefined) return !isGenerated || version.createdAtMs !== version.updatedAtMs;
       return !isGenerated && fingerprintSecrets(version) !== fingerprintSecrets(earlier);
@@ -69,7 +69,7 @@ export function createSecretIds(
       for (const pillar of pillars) {
         const outline = identified.has(pillar) ? undefined : tryReadOutline(pillar);
         if (outline === undefined) continue;
-        if (certificatesIn(pillar).length > 0) authorities ??= await listAuthorities();
+        if (listCertificateRecipes(pillar).length > 0) authorities ??= await listAuthorities();
         const value = withIds(outline.value, await findReplacement(pillar), authorities ?? []);
         identified.set(pillar, { ...pillar, value: joinOutline(pillar.value, { ...outline, value }) });
       }
@@ -79,14 +79,17 @@ export function createSecretIds(
 }
 
 function withIds(outline: Value, replacedAt: number, authorities: readonly Authority[]): Value {
-  const computeId = (...parts: Value[]) => hash('sha256', orderedText([replacedAt, ...parts]));
+  const computeId = (...parts: Value[]) => hash('sha256', stringifyOrdered([replacedAt, ...parts]));
   return mapMarkers(outline, ({ tag, marker }) => {
     if (tag === '!sealed' && replacedAt > 0)
-      return markerOf(tag, computeId(contentOf(marker)).slice(0, FIELD_ID_LENGTH));
+      return createMarker(tag, computeId(getMarkerContent(marker)).slice(0, FIELD_ID_LENGTH));
     if (tag !== '!generate') return marker;
-    const recipe = recipeOf(marker);
+    const recipe = getRecipe(marker);
     const steps = authorities.filter(({ name }) => name === recipe.ca).map(({ step }) => step);
-    return withState(recipe, objectOf([['id', computeId(recipe, stateOf(marker)?.id ?? null, ...steps)]]));
+    return buildGenerateMarker(
+      recipe,
+      toOrderedObject([['id', computeId(recipe, getGeneratedState(marker)?.id ?? null, ...steps)]]),
+    );
   });
 }
 
@@ -95,13 +98,13 @@ function fingerprintSecrets(pillar: PillarRecord): string {
   const outline = tryReadOutline(pillar);
   if (outline === undefined) return '';
   const { ct_b64 = null } = (pillar.value as ValueObject)[ENC_MARKER] as ValueObject;
-  const states = markersIn(outline.value).flatMap(
-    ({ tag, marker }) => (tag === '!generate' && stateOf(marker)) || [],
+  const states = listMarkers(outline.value).flatMap(
+    ({ tag, marker }) => (tag === '!generate' && getGeneratedState(marker)) || [],
   );
-  return orderedText([ct_b64, states]);
+  return stringifyOrdered([ct_b64, states]);
 }
 
 /** An unreadable outline counts as none, because the comparison reports it as a broken reference. */
 function tryReadOutline(pillar: PillarRecord) {
-  return targetsOf(pillar) && readOutline(pillar.value);
+  return findReferenceTargets(pillar) && readOutline(pillar.value);
 }

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { revocationRecord } from '../auth/revocations.ts';
-import { mayStillWrite } from './standing.ts';
+import { buildRevocationRecord } from '../auth/revocations.ts';
+import { canAuthorStillWrite } from './standing.ts';
 
 test('a proposed secret is offered only while its author may write the pillar', async () => {
   const proposal = { author: { tokens: [{ id: 'token', sub: 'ada' }] }, createdAtMs: 0 };
   const place = { tgtType: 'root', tgtId: 'root', pillarenv: 'base', name: 'db' } as const;
   const canWriteWith = (token: object | undefined) =>
-    mayStillWrite({ getToken: async () => token } as never, proposal as never, place);
+    canAuthorStillWrite({ getToken: async () => token } as never, proposal as never, place);
   const editor = { roles: ['editor'], scopedRoles: [] };
   assert.equal(await canWriteWith(editor), true);
   assert.equal(await canWriteWith({ ...editor, roles: ['viewer'] }), false);
@@ -24,8 +24,8 @@ test('an author whose expired sign-in was cleaned up keeps their rights until th
   const canWriteWith = (...tokens: { id: string }[]) => {
     const getToken = async (id: string) => tokens.find((token) => token.id === id);
     const store = { getToken, listTokens: async () => [] };
-    return mayStillWrite(store as never, { author, createdAtMs: 2 } as never, place);
+    return canAuthorStillWrite(store as never, { author, createdAtMs: 2 } as never, place);
   };
   assert.equal(await canWriteWith(), true);
-  assert.equal(await canWriteWith(revocationRecord({ sub: 'ada' }, 3, 60)), false);
+  assert.equal(await canWriteWith(buildRevocationRecord({ sub: 'ada' }, 3, 60)), false);
 });

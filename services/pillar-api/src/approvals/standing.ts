@@ -1,34 +1,39 @@
 // A proposal can wait for days, so its author and approvers are checked again whenever it is planned.
-import { ColonnadeError, permissionsOf } from '@colonnade/contracts';
-import { type ApiTokenRecord, deferredOf, type EstateStore, type PillarPlace } from '@colonnade/estate-store';
-import type { HeldRoles } from '@colonnade/identity';
-import { isEnded, isLive, isSignIn } from '../auth/api-token.ts';
-import { type Principal, rightsOf } from '../auth/authenticate.ts';
-import { isFromIssuer, isSameIdentity, namesOf } from '../auth/person.ts';
+import { ColonnadeError, getRolePermissions } from '@colonnade/contracts';
+import {
+  type ApiTokenRecord,
+  type EstateStore,
+  getDeferredStep,
+  type PillarAddress,
+} from '@colonnade/estate-store';
+import type { GrantedRoles } from '@colonnade/identity';
+import { isForceExpired, isSignIn, isTokenLive } from '../auth/api-token.ts';
+import { computeRights, type Principal } from '../auth/authenticate.ts';
+import { isFromIssuer, isSameIdentity, listPersonNames } from '../auth/person.ts';
 import { isRevoked } from '../auth/revocations.ts';
-import { type Access, findDenial, requireOn } from '../auth/rights.ts';
-import { asApplier } from '../git/rights.ts';
-import type { PlaceParts } from '../pipeline/checks/places.ts';
-import { requireProposalRights } from '../pipeline/checks/rights.ts';
-import { isApprover, nameOf, type Person } from './people.ts';
-import type { Planned } from './plan.ts';
+import { type Access, findDenial, requirePermissionOn } from '../auth/rights.ts';
+import { authorizeApplier } from '../git/rights.ts';
+import type { SecretPlacementDeps } from '../pipeline/checks/places.ts';
+import { authorizeProposal } from '../pipeline/checks/rights.ts';
+import { getPersonName, isApprover, type Person } from './people.ts';
+import type { PlannedProposal } from './plan.ts';
 import type { Proposal } from './proposal.ts';
-import { type Reviewer, refuseApply } from './rights.ts';
+import { findApplyRefusal, type Reviewer } from './rights.ts';
 
-type Deps = PlaceParts & {
+type Deps = SecretPlacementDeps & {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'getRepository'> & Access['tree'];
 };
 type OptionalRefusal = ColonnadeError | undefined;
 
 /** `deleted` is an API token that is gone. `unknown` is a sign-in whose roles 0.3.0 did not record. */
-type CredentialStatus = HeldRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
+type CredentialStatus = GrantedRoles | ApiTokenRecord | 'deleted' | 'revoked' | 'unknown';
 
 /** Plans a proposal with only the approvals that still count, and reports it if the author has lost the right to it. */
-export async function planWithStanding(
+export async function planWithCurrentRights(
   deps: Deps,
   proposal: Proposal,
-  plan: (proposal: Proposal) => Promise<Planned>,
-): Promise<Planned> {
+  plan: (proposal: Proposal) => Promise<PlannedProposal>,
+): Promise<PlannedProposal> {
   const readStatus = createStatusReader(deps.store);
   const statuses = await Promise.all(proposal.approvals.map(({ person, atMs }) => readStatus(person, atMs)));
   const approvals = proposal.approvals.filter((_, index) =>
@@ -44,20 +49,20 @@ export async function planWithStanding(
  * An approver applies a proposal with its author's rights, and so does a secret-reader who finishes a move, because
  * there may be no protection to name an approver. The author needs those rights in the credential that they use now.
  */
-export async function refuseApplier(
+export async function findApplierRefusal(
   deps: Deps,
   reviewer: Reviewer,
   proposal: Proposal,
-  planned: Planned,
+  planned: PlannedProposal,
 ): Promise<OptionalRefusal> {
   const protections = planned.needs.map(({ protection }) => protection);
   const finishesMove =
     reviewer.principal.access.whole.has('secret:reveal') &&
-    planned.content.mutations.some((mutation) => deferredOf(mutation)?.step === 'move');
+    planned.content.mutations.some((mutation) => getDeferredStep(mutation)?.step === 'move');
   if (finishesMove || protections.some((protection) => isApprover(protection, reviewer.person)))
     return undefined;
   return (
-    refuseApply(reviewer, proposal, protections) ??
+    findApplyRefusal(reviewer, proposal, protections) ??
     (await findMissingRight(deps, reviewer.principal, proposal, planned))
   );
 }
@@ -66,14 +71,14 @@ export async function refuseApplier(
  * Checks the author of a proposed secret that a repository's files take, which bypasses the proposal's own apply.
  * @returns whether the author may still write the pillar
  */
-export async function mayStillWrite(
+export async function canAuthorStillWrite(
   store: Deps['store'],
   { author, createdAtMs }: Pick<Proposal, 'author' | 'createdAtMs'>,
-  place: PillarPlace,
+  place: PillarAddress,
 ): Promise<boolean> {
   const status = await createStatusReader(store)(author, createdAtMs);
   if (typeof status === 'string') return status === 'unknown';
-  return !(await findDenial(() => requireOn(rightsOf(status, store), 'pillar:write', place)));
+  return !(await findDenial(() => requirePermissionOn(computeRights(status, store), 'pillar:write', place)));
 }
 
 /** Returns a function that finds the current roles of someone who used a credential at `sinceMs`. */
@@ -84,10 +89,10 @@ function createStatusReader(store: Deps['store']) {
     const [ownToken] = tokens;
     if (!isFromIssuer(ownToken)) {
       const token = await store.getToken(ownToken.id);
-      return token === undefined || isEnded(token) ? 'deleted' : token;
+      return token === undefined || isForceExpired(token) ? 'deleted' : token;
     }
     // Check again, because revocations from 0.3.0 withdrew nothing, and newer ones miss requests in flight.
-    const [sub = ownToken.sub, signInName] = namesOf(person);
+    const [sub = ownToken.sub, signInName] = listPersonNames(person);
     if (await isRevoked(store, { sub, signInName, jti, issuedAtMs })) return 'revoked';
     // Bearer tokens get their roles from another file, so a sign-in says nothing about them.
     if (ownToken.id === '') return held ?? 'unknown';
@@ -107,19 +112,19 @@ function createStatusReader(store: Deps['store']) {
 /** An approval ends when its API token expires, whereas a proposal outlives the token of its author. */
 function canStillApprove(status: CredentialStatus): boolean {
   if (typeof status === 'string') return status === 'unknown';
-  const hasExpired = 'hash' in status && !isSignIn(status) && !isLive(status, Date.now());
-  return !hasExpired && permissionsOf(status.roles).has('estate:read');
+  const hasExpired = 'hash' in status && !isSignIn(status) && !isTokenLive(status, Date.now());
+  return !hasExpired && getRolePermissions(status.roles).has('estate:read');
 }
 
 async function findAuthorRefusal(
   deps: Deps,
   proposal: Proposal,
-  planned: Planned,
+  planned: PlannedProposal,
   status: CredentialStatus,
 ): Promise<OptionalRefusal> {
   if (status === 'unknown') return undefined;
   const { author } = proposal;
-  const sub = nameOf(author);
+  const sub = getPersonName(author);
   const summary = `its author, ${sub}, can no longer make this change`;
   const advice = 'Close the proposal and propose again';
   if (typeof status === 'string') {
@@ -127,7 +132,7 @@ async function findAuthorRefusal(
     return new ColonnadeError('forbidden', `${summary}: ${reason}. ${advice}`);
   }
   const identity = isFromIssuer(author.tokens[0]) ? author.identity : undefined;
-  const caller = { sub, identity, ...rightsOf(status, deps.store) } as Principal;
+  const caller = { sub, identity, ...computeRights(status, deps.store) } as Principal;
   const cause = await findMissingRight(deps, caller, proposal, planned);
   return cause && new ColonnadeError('forbidden', `${summary}: ${cause.message}. ${advice}`, { cause });
 }
@@ -136,11 +141,13 @@ function findMissingRight(
   deps: Deps,
   caller: Principal,
   { repository }: Proposal,
-  { change, outcome }: Planned,
+  { change, outcome }: PlannedProposal,
 ): Promise<OptionalRefusal> {
   return findDenial(async () => {
     const principal =
-      repository === undefined ? caller : asApplier(caller, await deps.store.getRepository(repository));
-    if (outcome !== undefined) await requireProposalRights(deps, principal, change.door, outcome);
+      repository === undefined
+        ? caller
+        : authorizeApplier(caller, await deps.store.getRepository(repository));
+    if (outcome !== undefined) await authorizeProposal(deps, principal, change.door, outcome);
   });
 }

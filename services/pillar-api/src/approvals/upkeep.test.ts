@@ -5,15 +5,15 @@ import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Estate } from '../estate/estate.ts';
-import { readProposal } from '../estate/stored-proposals.ts';
-import { withSecrets } from '../git/file-secrets.ts';
-import { warnOfDrift } from '../git/owners.ts';
+import { parseProposal } from '../estate/stored-proposals.ts';
+import { addSecretsToReason } from '../git/file-secrets.ts';
+import { findDriftWarnings } from '../git/owners.ts';
 import { createSupplierSearch } from '../git/suppliers.ts';
-import { sealedIds } from '../secrets/sealed-ids.ts';
-import { createEmergencySearch } from './emergencies.ts';
-import { compareWithPresent } from './outdated.ts';
-import { newProposalId, type Proposal, putProposal } from './proposal.ts';
-import { closeReplaced, removeEnded } from './upkeep.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
+import { createEmergencyCheck } from './emergencies.ts';
+import { compareWithCurrent } from './outdated.ts';
+import { buildProposalWrite, newProposalId, type Proposal } from './proposal.ts';
+import { closeReplacedProposals, removeEndedProposals } from './upkeep.ts';
 
 const daysAgo = (days: number) => Date.now() - days * 86_400_000;
 
@@ -45,7 +45,7 @@ async function openEstate(stack: AsyncDisposableStack) {
       ended: endedDaysAgo === undefined ? undefined : { by: 'lead', atMs: daysAgo(endedDaysAgo) },
       ...overrides,
     } as unknown as Proposal;
-    await write({ by: 'ann', ...putProposal(proposal, { type: 'proposal.created', by: 'ann' }) });
+    await write({ by: 'ann', ...buildProposalWrite(proposal, { type: 'proposal.created', by: 'ann' }) });
   }
   return { store, write, add: addProposal };
 }
@@ -60,10 +60,10 @@ test('removes only the proposals that ended before the given time', async () => 
   await add('acknowledged lately', 'overridden', 54, 2);
   await add('open', 'open', 53);
   await add('closed lately', 'closed', 3, 2);
-  await removeEnded({ store, write }, daysAgo(30), new AbortController().signal);
+  await removeEndedProposals({ store, write }, daysAgo(30), new AbortController().signal);
   const { rows } = await store.listProposals(undefined, { after: undefined, limit: 10 });
   assert.deepEqual(
-    rows.map((row) => readProposal(row).reason),
+    rows.map((row) => parseProposal(row).reason),
     ['closed lately', 'open', 'acknowledged lately', 'not acknowledged'],
   );
 });
@@ -79,7 +79,7 @@ test('the health check does not read acknowledged emergencies again, and misses 
     rowsRead = page.rows.length;
     return page;
   };
-  const search = createEmergencySearch({ listProposals });
+  const search = createEmergencyCheck({ listProposals });
   assert.deepEqual([(await search()).length, rowsRead], [1, 4]);
   await add('new', 'overridden', 0);
   assert.deepEqual([(await search()).length, rowsRead], [2, 2]);
@@ -92,7 +92,7 @@ test('a proposal is outdated once the key version of its secrets is barred', asy
   const record = { pid: 'new', ...rootTarget, name: 'db', value, isSecret: true };
   const content = { mutations: [{ kind: 'pillar.create', record }], events: [], isForced: false } as const;
   const getOutdatedReason = async () =>
-    (await compareWithPresent(store, {} as Proposal, content)).outdated?.why;
+    (await compareWithCurrent(store, {} as Proposal, content)).outdated?.why;
   assert.equal(await getOutdatedReason(), undefined);
   await store.closeKids(['v1']);
   assert.equal(await getOutdatedReason(), 'its secrets are encrypted with the barred key version v1');
@@ -111,7 +111,7 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
   const { store, write, add } = await openEstate(stack);
   const mutations = [{ kind: 'pillar.create', record: SECRET }] as const;
   const { clock } = await store.write({ by: 'eve', mutations, events: [], atMs: 1 });
-  const { id } = sealedIds(SECRET)[0] ?? assert.fail();
+  const { id } = listSealedIds(SECRET)[0] ?? assert.fail();
   const find = (fieldId: string) => createSupplierSearch(store)({ pid: 'key', tick: clock.tick }, fieldId);
   assert.equal((await find(id))?.tokens[0].sub, 'eve');
   assert.equal(await find('unknown'), undefined);
@@ -120,30 +120,30 @@ test('a secret is traced to the person who proposed or wrote it, and its proposa
     sealed: { pillarenv: 'base', name: 'key', fields: [{ id, path: '' }] },
   });
   const telemetry = { jobFailed: (_: string, error: unknown) => assert.ifError(error) };
-  await closeReplaced(
+  await closeReplacedProposals(
     { estate: { store, write }, events: telemetry },
     { repository: 'main', commit: 'abc', by: 'lead', atMs: 1 },
   );
   const { rows } = await store.listProposals('closed', { after: undefined, limit: 10 });
   assert.deepEqual(
-    rows.map((row) => readProposal(row).ended?.how),
+    rows.map((row) => parseProposal(row).ended?.how),
     ['used'],
   );
   const restored = { op: 'restore', supplier: await find(id) };
-  assert.equal(withSecrets('Revert', [restored] as never), 'Revert, with a restored secret from ann');
+  assert.equal(addSecretsToReason('Revert', [restored] as never), 'Revert, with a restored secret from ann');
 
   const value = fromPlain({ $enc: { kid: 'v1', ct_b64: 'BB' } });
   const place = { ...rootTarget, name: 'moved' };
   const move = { kind: 'pillar.move', pid: 'key', expectTick: clock.tick, place, value } as const;
   const { tick } = (await store.write({ by: 'ada', mutations: [move], events: [], atMs: 2 })).clock;
-  const movedId = sealedIds({ value, isSecret: true })[0]?.id ?? assert.fail();
+  const movedId = listSealedIds({ value, isSecret: true })[0]?.id ?? assert.fail();
   assert.equal((await createSupplierSearch(store)({ pid: 'key', tick }, movedId))?.tokens[0].sub, 'ann');
 });
 
 test('a proposal warns of drift only if a repository owns its pillar', async () => {
   await using stack = new AsyncDisposableStack();
   const { store } = await openEstate(stack);
-  const getWarnings = () => warnOfDrift(store, [{ before: undefined, after: SECRET }]);
+  const getWarnings = () => findDriftWarnings(store, [{ before: undefined, after: SECRET }]);
   assert.deepEqual(await getWarnings(), []);
   const record = { id: 'main', owner: 'admin', owns: [{ kind: 'all' } as const], trusts: [] };
   await store.write({

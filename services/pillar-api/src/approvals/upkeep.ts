@@ -2,10 +2,10 @@
 import type { EstateStore } from '@colonnade/estate-store';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
 import type { Estate } from '../estate/estate.ts';
-import { type Closing, readOpenProposals, readProposal } from '../estate/stored-proposals.ts';
-import { sealedIds } from '../secrets/sealed-ids.ts';
-import type { Events } from '../telemetry.ts';
-import { endProposal, idPrefixAt, isWaiting, type Proposal, putProposal } from './proposal.ts';
+import { type ProposalCloseKind, parseProposal, readOpenProposals } from '../estate/stored-proposals.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { buildProposalWrite, endProposal, isWaiting, type Proposal, toProposalIdPrefix } from './proposal.ts';
 
 type Deps = Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> };
 
@@ -13,47 +13,47 @@ const SYSTEM_ACTOR = 'pillar-api';
 /** The number of proposals that one transaction removes. */
 const REMOVAL_BATCH_SIZE = 100;
 
-export async function close(
+export async function closeProposal(
   { write }: Deps,
   proposal: Proposal,
   by: string,
   reason: string,
-  how?: Closing,
+  how?: ProposalCloseKind,
 ): Promise<void> {
   const closed = endProposal(proposal, 'closed', by, reason, how);
-  await write({ by, ...putProposal(closed, { type: 'proposal.closed', by }) });
+  await write({ by, ...buildProposalWrite(closed, { type: 'proposal.closed', by }) });
 }
 
 /**
  * Closes expired proposals, which drops their values.
  * @throws ColonnadeError if the store fails
  */
-export async function closeExpired(deps: Deps, dateGuard: DateGuard): Promise<void> {
+export async function closeExpiredProposals(deps: Deps, dateGuard: DateGuard): Promise<void> {
   const nowMs = dateGuard.trustedNowMs();
   if (nowMs === undefined) return;
   for (const proposal of await readOpenProposals(deps.store))
-    if (proposal.expiresAtMs <= nowMs) await close(deps, proposal, SYSTEM_ACTOR, 'it expired');
+    if (proposal.expiresAtMs <= nowMs) await closeProposal(deps, proposal, SYSTEM_ACTOR, 'it expired');
 }
 
 /**
  * Closes the proposals that a repository had before one of its commits was applied, and those whose secrets the commit
  * took. It never throws, because the apply has succeeded, and a proposal that stays open is shown as outdated.
  */
-export async function closeReplaced(
-  { estate, events }: { estate: Pick<Estate, 'store' | 'write'>; events: Pick<Events, 'jobFailed'> },
+export async function closeReplacedProposals(
+  { estate, events }: { estate: Pick<Estate, 'store' | 'write'>; events: Pick<Telemetry, 'jobFailed'> },
   applied: { repository: string; commit: string; by: string; atMs: number },
 ): Promise<void> {
   const { repository, commit, by, atMs } = applied;
   const log = (error: unknown) => events.jobFailed('closeReplacedProposals', error);
   const closeIfReplaced = async (proposal: Proposal) => {
     if (proposal.repository === repository && proposal.createdAtMs <= atMs)
-      return await close(estate, proposal, by, `replaced by the apply of ${commit}`);
+      return await closeProposal(estate, proposal, by, `replaced by the apply of ${commit}`);
     if (proposal.sealed === undefined) return;
     const { pillarenv, name, fields } = proposal.sealed;
     const [pillar] = await estate.store.pickPillars({ pillarenv: [pillarenv], name: [name] });
-    const storedIds = new Set(sealedIds(pillar).map(({ id }) => id));
+    const storedIds = new Set(listSealedIds(pillar).map(({ id }) => id));
     if (fields.every(({ id }) => storedIds.has(id)))
-      await close(estate, proposal, by, `its secret was stored by the apply of ${commit}`, 'used');
+      await closeProposal(estate, proposal, by, `its secret was stored by the apply of ${commit}`, 'used');
   };
   for (const proposal of (await readOpenProposals(estate.store).catch(log)) ?? [])
     await closeIfReplaced(proposal).catch(log);
@@ -63,7 +63,7 @@ export async function closeReplaced(
  * Removes the proposals that ended before a time. An emergency change ends when it is acknowledged.
  * @throws ColonnadeError if the store fails
  */
-export async function removeEnded(
+export async function removeEndedProposals(
   { store, write }: Deps,
   beforeMs: number,
   signal: AbortSignal,
@@ -71,9 +71,12 @@ export async function removeEnded(
   // The store records no time when it closes a proposal itself, but that can't have happened after it expired.
   const hasEnded = (proposal: Proposal) =>
     !isWaiting(proposal) && (proposal.ended?.atMs ?? proposal.expiresAtMs) < beforeMs;
-  for (let after: string | undefined = idPrefixAt(beforeMs); after !== undefined && !signal.aborted; ) {
+  for (
+    let after: string | undefined = toProposalIdPrefix(beforeMs);
+    after !== undefined && !signal.aborted;
+  ) {
     const { rows, next } = await store.listProposals(undefined, { after, limit: REMOVAL_BATCH_SIZE });
-    const ended = rows.map(readProposal).filter(hasEnded);
+    const ended = rows.map(parseProposal).filter(hasEnded);
     if (ended.length > 0)
       await write({ by: SYSTEM_ACTOR, mutations: ended.map(({ id }) => ({ kind: 'proposal.delete', id })) });
     after = next;

@@ -1,10 +1,10 @@
 // Withdraws the proposals and approvals of a deleted token or a revoked person.
 
-import type { Bookkeeping, Estate } from '../estate/estate.ts';
-import { actorNamed, type Write } from '../estate/pipeline-types.ts';
+import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
+import { createNamedActor, type EstateWrite } from '../estate/pipeline-types.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import type { Person } from './people.ts';
-import { authorsOf, endProposal, type Proposal, putProposal } from './proposal.ts';
+import { buildProposalWrite, endProposal, listAuthors, type Proposal } from './proposal.ts';
 
 export type Withdrawal = {
   by: string;
@@ -20,10 +20,10 @@ const PROPOSALS_PER_WRITE = 100;
  * Closes the affected people's open proposals and drops their approvals, in the same transaction as `mutations`.
  * @throws ColonnadeError if the store fails
  */
-export async function withdraw(
+export async function withdrawProposals(
   estate: Pick<Estate, 'store' | 'submit' | 'write'>,
   withdrawal: Withdrawal,
-  mutations: readonly Bookkeeping[],
+  mutations: readonly BookkeepingMutation[],
 ): Promise<void> {
   const { by } = withdrawal;
   const findWrites = async () =>
@@ -33,12 +33,12 @@ export async function withdraw(
   // Handle the rest of a long list, and any request that was authenticated just before the write.
   while ((await findWrites()).length > 0) await submit([]);
 
-  function submit(leadingMutations: readonly Bookkeeping[]) {
+  function submit(leadingMutations: readonly BookkeepingMutation[]) {
     return estate.submit(async () => {
       const writes = (await findWrites()).slice(0, PROPOSALS_PER_WRITE);
       return {
         door: 'settings',
-        actor: actorNamed(by),
+        actor: createNamedActor(by),
         mutations: [...leadingMutations, ...writes.flatMap((write) => write.mutations)],
         events: writes.flatMap((write) => write.events ?? []),
       };
@@ -46,12 +46,12 @@ export async function withdraw(
   }
 }
 
-function withdrawFrom(proposal: Proposal, { by, reason, isAffected }: Withdrawal): Write[] {
+function withdrawFrom(proposal: Proposal, { by, reason, isAffected }: Withdrawal): EstateWrite[] {
   const event = { type: 'proposal.closed', by } as const;
-  if (authorsOf(proposal).some(isAffected))
-    return [putProposal(endProposal(proposal, 'closed', by, reason), event)];
+  if (listAuthors(proposal).some(isAffected))
+    return [buildProposalWrite(endProposal(proposal, 'closed', by, reason), event)];
   const approvals = proposal.approvals.filter(({ person }) => !isAffected(person));
   if (approvals.length === proposal.approvals.length) return [];
   // The proposal stays open, so it sends no event.
-  return [{ mutations: putProposal({ ...proposal, approvals }, event).mutations }];
+  return [{ mutations: buildProposalWrite({ ...proposal, approvals }, event).mutations }];
 }

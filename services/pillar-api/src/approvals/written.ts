@@ -12,11 +12,11 @@ import type { Mutation, PillarVersion } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargets } from '../auth/past-targets.ts';
-import { selectOn } from '../auth/rights.ts';
-import { writtenPidOf } from '../effects/mutated.ts';
+import { createPermissionFilter } from '../auth/rights.ts';
+import { getWrittenPid } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Proposal, Trace } from '../estate/stored-proposals.ts';
-import { showRows } from '../git/change-rows.ts';
+import type { Proposal, ProposalTrace } from '../estate/stored-proposals.ts';
+import { limitChangeRows } from '../git/change-rows.ts';
 import { describePillar } from './describe.ts';
 import { viewChanges } from './proposal.ts';
 
@@ -26,14 +26,14 @@ const MAX_ROW_CHARS = 8192;
 /** The suffix that a proposal adds to a path, for moves only in the form of 0.4.0. The rows from the history lack it. */
 const VERB_SUFFIX = / \((?:unseal|move|rename|restore)\)$/u;
 
-export function traceOf(
+export function buildProposalTrace(
   mutations: readonly Mutation[],
   rows: readonly ChangeRow[],
   skipped: readonly string[] = [],
-): Trace {
+): ProposalTrace {
   let chars = 0;
   return {
-    pids: mutations.flatMap((mutation) => writtenPidOf(mutation) ?? []).slice(0, MAX_PILLARS),
+    pids: mutations.flatMap((mutation) => getWrittenPid(mutation) ?? []).slice(0, MAX_PILLARS),
     rows: rows
       .filter(({ kind }) => kind !== 'pillar')
       .map((row) => encodeOrdered(zChangeRow, row))
@@ -46,7 +46,7 @@ export function traceOf(
 }
 
 /** Returns undefined if the proposal wrote nothing, or predates 0.4.0. */
-export async function readWritten(
+export async function readWrittenChanges(
   store: Estate['store'],
   principal: Principal,
   proposal: Proposal,
@@ -54,7 +54,7 @@ export async function readWritten(
 ): Promise<ProposalView['written']> {
   const { state, trace, changesMore, tick, writtenTick = tick } = proposal;
   if (trace === undefined || (state !== 'applied' && state !== 'overridden')) return undefined;
-  const canRead = await selectOn(principal, 'estate:read');
+  const canRead = await createPermissionFilter(principal, 'estate:read');
   const canReadAll = principal.access.whole.has('estate:read');
   const rows = canReadAll ? trace.rows.map((text) => decodeTree(zChangeRow, parseValue(text))) : [];
   const past = createPastTargets(store, principal);
@@ -75,7 +75,7 @@ export async function readWritten(
   const rowsWithoutValues = changes
     .filter((change) => !rowKeys.has(getChangeKey(change)))
     .map((change) => ({ ...change, secret: false }));
-  const shownChanges = showRows([...rows, ...rowsWithoutValues]).changes;
+  const shownChanges = limitChangeRows([...rows, ...rowsWithoutValues]).changes;
   const total = Math.max(changes.length + changesMore, rows.length + rowsWithoutValues.length);
   const { secrets, secrets_more } = (canReadAll && proposal.fileSecrets) || {};
   return {

@@ -4,7 +4,7 @@ import {
   type AuditCursor,
   auditSearch,
   auditSearchCopy,
-  type Call,
+  type CallContext,
   ColonnadeError,
   formatAuditCursor,
   LIMITS,
@@ -35,7 +35,7 @@ const EMPTY_PAGE: Page = { items: [], unverified: 0 };
 export async function searchAudit(
   bus: Requester,
   { after, ...search }: SearchQuery,
-  call: Call,
+  call: CallContext,
 ): Promise<Page> {
   const startCursor = parseAuditCursor(after);
   if (startCursor.isLastLog && startCursor.place === undefined)
@@ -80,7 +80,7 @@ async function queryEitherLog(
   bus: Requester,
   search: SearchQuery,
   cursor: AuditCursor,
-  call: Call,
+  call: CallContext,
 ): Promise<LogResult> {
   const preferred = queryLog(bus, search, cursor, call);
   const isTiedToLog = cursor.isLastLog || (cursor.place !== undefined && cursor.position === undefined);
@@ -108,7 +108,7 @@ async function queryEitherLog(
 async function chooseFresher(
   staleResult: LogResult,
   other: Promise<LogResult>,
-  call: Call,
+  call: CallContext,
 ): Promise<LogResult> {
   const timeout = sleep(remainingMs(call) * 0.8, staleResult, { ref: false });
   // If the other log fails, the answer that we have is still correct, because it says how far it reaches.
@@ -126,7 +126,7 @@ async function continueInOtherLog(
   bus: Requester,
   search: SearchQuery,
   cursor: AuditCursor,
-  call: Call,
+  call: CallContext,
 ): Promise<Page> {
   for (;;) {
     const limitMs = Math.min(LIMITS.auditSilenceMs, remainingMs(call));
@@ -146,7 +146,7 @@ async function queryLog(
   bus: Requester,
   search: SearchQuery,
   cursor: AuditCursor,
-  call: Call,
+  call: CallContext,
 ): Promise<LogResult> {
   const endpoint = ENDPOINTS[cursor.log];
   const sendSearch = (
@@ -176,4 +176,5 @@ function isEarlierRelease(error: unknown): boolean {
   return error instanceof ColonnadeError && error.code === 'bad_request';
 }
 
-const getFailoverDelayMs = (call: Call): number => Math.min(LIMITS.auditSilenceMs, remainingMs(call) / 2);
+const getFailoverDelayMs = (call: CallContext): number =>
+  Math.min(LIMITS.auditSilenceMs, remainingMs(call) / 2);

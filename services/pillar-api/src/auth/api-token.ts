@@ -9,7 +9,7 @@ export function hashToken(token: string): string {
   return hash('sha256', token);
 }
 
-export function newToken(
+export function generateToken(
   id: string,
   fields: Omit<TokenDraft, 'id' | 'hash' | 'lastUsedAtMs'>,
 ): { token: string; record: TokenDraft } {
@@ -18,14 +18,14 @@ export function newToken(
 }
 
 /** Returns the key that crypto-kms uses to verify this token's grants. */
-export function grantKeyHex(token: string): string {
+export function deriveGrantKeyHex(token: string): string {
   const key = deriveGrantKey(token);
   const hex = key.toString('hex');
   key.fill(0);
   return hex;
 }
 
-export function isLive({ expiresAtMs }: TokenDraft, nowMs: number): boolean {
+export function isTokenLive({ expiresAtMs }: TokenDraft, nowMs: number): boolean {
   return expiresAtMs === undefined || expiresAtMs > nowMs;
 }
 
@@ -39,14 +39,14 @@ export function isSignIn({ identity, parentId }: TokenDraft): boolean {
  * the issuer.
  */
 export function isLiveAdmin(token: TokenDraft, nowMs: number): boolean {
-  return token.roles.includes('admin') && !isSignIn(token) && isLive(token, nowMs);
+  return token.roles.includes('admin') && !isSignIn(token) && isTokenLive(token, nowMs);
 }
 
 /**
  * Expires a token by backdating its expiry to its creation time. The current time would not be safe: another request
  * may have read the time a moment earlier, or on a host whose clock is behind, and would still accept the token.
  */
-export function ended({ tick: _, ...token }: ApiTokenRecord): TokenDraft {
+export function expireToken({ tick: _, ...token }: ApiTokenRecord): TokenDraft {
   return {
     ...token,
     expiresAtMs: Math.min(token.expiresAtMs ?? Number.POSITIVE_INFINITY, token.createdAtMs),
@@ -54,6 +54,6 @@ export function ended({ tick: _, ...token }: ApiTokenRecord): TokenDraft {
 }
 
 /** Whether a token was ended on purpose, as opposed to reaching its expiry. */
-export function isEnded({ createdAtMs, expiresAtMs }: TokenDraft): boolean {
+export function isForceExpired({ createdAtMs, expiresAtMs }: TokenDraft): boolean {
   return expiresAtMs !== undefined && expiresAtMs <= createdAtMs;
 }

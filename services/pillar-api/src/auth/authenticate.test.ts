@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GRANT_LIFETIME_S, kmsDeleteReader } from '@colonnade/contracts';
 import { decodeJwt, SignJWT } from 'jose';
-import { granter } from './authenticate.ts';
+import { createGrantSigner } from './authenticate.ts';
 
 test('a grant has the exact lifetime even if the clock ticks over to the next second during signing', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_999 });
@@ -12,7 +12,7 @@ test('a grant has the exact lifetime even if the clock ticks over to the next se
     return setExpirationTime.call(this, expiry);
   });
   const message = { token_id: 'abcdefgh' };
-  const { grant } = await granter({ token: 'any', tokenId: 'abcdefgh', sub: 'ann' })(
+  const { grant } = await createGrantSigner({ token: 'any', tokenId: 'abcdefgh', sub: 'ann' })(
     kmsDeleteReader,
     message,
   );

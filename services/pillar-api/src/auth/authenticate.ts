@@ -1,38 +1,43 @@
 import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
 import {
-  apiTokenId,
   BOOTSTRAP_SUB,
   ColonnadeError,
+  computeGrantResource,
   deriveGrantKey,
   GRANT_AUDIENCE,
   GRANT_LIFETIME_S,
   type GrantedEndpoint,
-  grantResource,
+  getRolePermissions,
   type Permission,
-  permissionsOf,
+  parseApiTokenId,
+  type RequestWithoutGrant,
   type Role,
   type ScopedRole,
   type SignInIdentity,
-  type Ungranted,
 } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { SignJWT } from 'jose';
 import type { z } from 'zod';
-import { isEnded, isLive, isSignIn } from './api-token.ts';
-import { looksLikeJwt, type Oidc } from './oidc.ts';
+import { isForceExpired, isSignIn, isTokenLive } from './api-token.ts';
+import { looksLikeJwt, type OidcVerifier } from './oidc.ts';
 import { isRevoked } from './revocations.ts';
 import type { Access } from './rights.ts';
-import type { createTokenUse } from './token-use.ts';
-import { RIGHTS_OF, tokenOf, type WorkloadCredential, type Workloads } from './workload.ts';
+import type { createTokenUseRecorder } from './token-use.ts';
+import {
+  extractToken,
+  WORKLOAD_PERMISSIONS,
+  type WorkloadAuthenticator,
+  type WorkloadCredential,
+} from './workload.ts';
 
 type AuthStore = Pick<EstateStore, 'getToken' | 'getBranch' | 'listCollections'>;
 
 export type Authenticator = {
   store: AuthStore;
   /** Undefined if only API tokens are accepted. */
-  oidc: Oidc | undefined;
-  workloads: Workloads;
-  noteUse: ReturnType<typeof createTokenUse>;
+  oidc: OidcVerifier | undefined;
+  workloads: WorkloadAuthenticator;
+  noteUse: ReturnType<typeof createTokenUseRecorder>;
   /**
    * The `retire_bootstrap_token` setting. It is checked whenever a token is used, because a pillar-api with older
    * settings may still register a bootstrap token.
@@ -67,7 +72,7 @@ export type Principal = {
   roles: readonly Role[];
   /** The roles that apply to the whole estate. */
   wholeRoles: readonly Role[];
-  /** The permissions of all the caller's roles, including scoped ones. `requireOn` checks the scope. */
+  /** The permissions of all the caller's roles, including scoped ones. `requirePermissionOn` checks the scope. */
   permissions: ReadonlySet<Permission>;
   access: Access;
   granted: WithGrant;
@@ -92,12 +97,12 @@ const DUMMY_HASH = Buffer.alloc(32);
  */
 export async function authenticate(
   authenticator: Authenticator,
-  headers: Parameters<typeof tokenOf>[0],
+  headers: Parameters<typeof extractToken>[0],
   nowMs: number,
 ): Promise<Principal> {
   const { store, oidc, workloads } = authenticator;
   const renew = () => authenticate(authenticator, headers, Date.now());
-  const token = tokenOf(headers);
+  const token = extractToken(headers);
   const workload = await workloads.authenticate(token, nowMs);
   if (workload !== undefined) return { ...buildWorkloadPrincipal(store, workload), renew };
   if (oidc !== undefined && looksLikeJwt(token)) {
@@ -132,21 +137,21 @@ async function authenticateApiToken(
 ): Promise<Omit<Principal, 'renew'>> {
   const createRefusal = () =>
     new ColonnadeError('unauthorized', 'the API token is unknown, deleted or expired');
-  const id = apiTokenId(token);
+  const id = parseApiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
   if (!matchesHash(record, token) || record === undefined) throw createRefusal();
-  if (!isLive(record, nowMs)) {
+  if (!isTokenLive(record, nowMs)) {
     // `health` reports a use after the expiry. Sign-ins are meant to run out.
-    if (!isSignIn(record) && !isEnded(record)) noteUse(record, nowMs);
+    if (!isSignIn(record) && !isForceExpired(record)) noteUse(record, nowMs);
     throw createRefusal();
   }
   // A sign-in obtained with an API token acts as that token, and expires with it.
   const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
-  if (holder === undefined || !isLive(holder, nowMs)) throw createRefusal();
+  if (holder === undefined || !isTokenLive(holder, nowMs)) throw createRefusal();
   if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw createRefusal();
   noteUse(holder, nowMs);
   const { sub, identity, madeBy } = holder;
-  const rights = rightsOf(holder, store);
+  const rights = computeRights(holder, store);
   return {
     sub,
     identity,
@@ -158,13 +163,13 @@ async function authenticateApiToken(
     ...rights,
     // Even a CI job without a role can look up its identity and sign out.
     permissions: identity === undefined ? rights.permissions : new Set([...rights.permissions, 'self:read']),
-    granted: granter({ token, tokenId: record.id, sub }),
+    granted: createGrantSigner({ token, tokenId: record.id, sub }),
   };
 }
 
 async function authenticateBearerToken(
   store: AuthStore,
-  oidc: Oidc,
+  oidc: OidcVerifier,
   token: string,
   nowMs: number,
 ): Promise<Omit<Principal, 'renew'>> {
@@ -178,7 +183,7 @@ async function authenticateBearerToken(
     bearer: { identity: identity.account, jti: identity.jti, issuedAtMs: identity.issuedAtMs },
     rateKey: `user:${identity.sub}`,
     workload: undefined,
-    ...rightsOf(identity, store),
+    ...computeRights(identity, store),
     granted: async () => {
       const hint = 'ask an admin to create one with POST /tokens';
       throw new ColonnadeError(
@@ -196,7 +201,9 @@ async function authenticateBearerToken(
 function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential): Omit<Principal, 'renew'> {
   const isEnrollment = workload.kind === 'enrolment';
   const sub = isEnrollment ? 'enrolment' : workload.identity.sub;
-  const permissions = new Set(RIGHTS_OF[isEnrollment ? 'enrolment' : workload.identity.workload.kind]);
+  const permissions = new Set(
+    WORKLOAD_PERMISSIONS[isEnrollment ? 'enrolment' : workload.identity.workload.kind],
+  );
   return {
     sub,
     workload,
@@ -215,17 +222,17 @@ function buildWorkloadPrincipal(store: AuthStore, workload: WorkloadCredential):
 }
 
 /** Computes the permissions of these roles. Don't reuse the result across requests. */
-export function rightsOf(
+export function computeRights(
   heldRoles: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[]; inventoriesOf?: string },
   tree: Access['tree'],
 ): Pick<Principal, 'roles' | 'wholeRoles' | 'permissions' | 'access'> {
   const { roles, scopedRoles: scoped, inventoriesOf } = heldRoles;
-  const rolePermissions = permissionsOf([...roles, ...scoped.map(({ role }) => role)]);
+  const rolePermissions = getRolePermissions([...roles, ...scoped.map(({ role }) => role)]);
   return {
     wholeRoles: roles,
     roles: [...new Set([...roles, ...scoped.map(({ role }) => role)])],
     permissions: inventoriesOf === undefined ? rolePermissions : new Set(['inventory:send']),
-    access: { whole: permissionsOf(roles), scoped, inventoriesOf, checks: { count: 0 }, tree },
+    access: { whole: getRolePermissions(roles), scoped, inventoriesOf, checks: { count: 0 }, tree },
   };
 }
 
@@ -238,21 +245,21 @@ function matchesHash(record: ApiTokenRecord | undefined, token: string): boolean
 /** Adds a grant to a crypto-kms request. The grant is valid only for that exact request. */
 export type WithGrant = <Req extends z.ZodType>(
   endpoint: GrantedEndpoint<Req>,
-  message: Ungranted<Req>,
-) => Promise<Ungranted<Req> & { grant: string }>;
+  message: RequestWithoutGrant<Req>,
+) => Promise<RequestWithoutGrant<Req> & { grant: string }>;
 
 /**
  * Creates single-use grants for crypto-kms, signed with a key derived from the user's token. Each grant proves that
  * this user is making this specific request right now.
  */
-export function granter(holder: { token: string; tokenId: string; sub: string }): WithGrant {
+export function createGrantSigner(holder: { token: string; tokenId: string; sub: string }): WithGrant {
   return async (endpoint, message) => {
     const { token, tokenId, sub } = holder;
     const key = deriveGrantKey(token);
     // Read the clock only once, or the grant could live a second too long.
     const nowS = Math.floor(Date.now() / 1000);
     try {
-      const grant = await new SignJWT({ act: endpoint.grant, res: grantResource(endpoint, message) })
+      const grant = await new SignJWT({ act: endpoint.grant, res: computeGrantResource(endpoint, message) })
         .setProtectedHeader({ alg: 'HS256', kid: tokenId })
         .setAudience(GRANT_AUDIENCE)
         .setSubject(sub)

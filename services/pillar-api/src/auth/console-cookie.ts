@@ -21,7 +21,10 @@ export type ConsoleCookie = {
  * @returns undefined if the console's header is missing, in which case the cookie is ignored
  * @throws ColonnadeError `unauthorized` if the request comes from another origin
  */
-export function consoleCookieOf(request: Request, publicUrl: string | undefined): ConsoleCookie | undefined {
+export function readConsoleCookie(
+  request: Request,
+  publicUrl: string | undefined,
+): ConsoleCookie | undefined {
   const claimedOrigin = request.headers[CONSOLE_HEADER];
   if (claimedOrigin === undefined) return undefined;
   const page = URL.parse(String(claimedOrigin));

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { startOidcIssuer } from '../../test/oidc-issuer.ts';
-import { readOidc } from './oidc.ts';
+import { loadOidcVerifier } from './oidc.ts';
 
 test("a workload's token of type JWT never passes for a user's, even if its issuer and audience are trusted", async () => {
   await using dir = await tempDir('oidc');
@@ -21,7 +21,7 @@ test("a workload's token of type JWT never passes for a user's, even if its issu
     oidcMaxTokenAgeS: 900,
   };
   const verify = async (claims: object) =>
-    readOidc(settings, undefined)?.verify(
+    loadOidcVerifier(settings, undefined)?.verify(
       await issuer.sign({ sub: 'shop', ...claims }, { header: { typ: 'JWT' } }),
       Date.now(),
     );

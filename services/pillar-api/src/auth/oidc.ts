@@ -8,13 +8,13 @@ import {
 } from '@colonnade/contracts';
 import {
   createIssuerKeys,
-  type HeldRoles,
+  type GrantedRoles,
+  mapClaimsToRoles,
   readGroupRoles,
-  refuseToken,
-  rolesOfClaims,
+  requireUserName,
   type TokenWording,
-  userNameIn,
-  userNameOf,
+  tokenRejectedError,
+  toUserName,
   verifyIssuerToken,
 } from '@colonnade/identity';
 
@@ -35,7 +35,7 @@ export type OidcOptions = {
 };
 
 /** The user that an issuer's token identifies. */
-export type OidcIdentity = HeldRoles & {
+export type OidcIdentity = GrantedRoles & {
   sub: string;
   account: SignInIdentity;
   /** The name that this user signs in with, if the token says. It is unverified, so use it only to refuse. */
@@ -44,7 +44,7 @@ export type OidcIdentity = HeldRoles & {
   issuedAtMs: number;
 };
 
-export type Oidc = {
+export type OidcVerifier = {
   groupRoles: readonly GroupRole[];
   /** @throws ColonnadeError `unauthorized` | `unavailable` if the issuer's keys cannot be fetched */
   verify(token: string, nowMs: number): Promise<OidcIdentity>;
@@ -66,7 +66,7 @@ export function looksLikeJwt(token: string): boolean {
  * Creates a verifier for the bearer tokens of one OpenID Connect issuer.
  * @throws ColonnadeError `misconfigured`
  */
-function createOidcVerifier(options: OidcOptions): Oidc {
+function createOidcVerifier(options: OidcOptions): OidcVerifier {
   if (!isSafeUrl(options.issuer)) {
     throw new ColonnadeError('misconfigured', 'OIDC_ISSUER: must be https, or http on localhost');
   }
@@ -89,15 +89,15 @@ function createOidcVerifier(options: OidcOptions): Oidc {
       );
       // A workload can ask for the plain type JWT, so the header doesn't tell its token from a user's.
       if (zWorkload.safeParse(claims.colonnade).success)
-        throw refuseToken(TOKEN_WORDING, 'it belongs to a workload');
-      const sub = userNameIn(claims, options.subClaim, TOKEN_WORDING);
+        throw tokenRejectedError(TOKEN_WORDING, 'it belongs to a workload');
+      const sub = requireUserName(claims, options.subClaim, TOKEN_WORDING);
       const subject = typeof claims.sub === 'string' && claims.sub !== '' ? claims.sub : sub;
       const name = options.nameClaim === undefined ? undefined : claims[options.nameClaim];
       return {
         sub,
-        signInName: typeof name === 'string' ? userNameOf(name) : undefined,
+        signInName: typeof name === 'string' ? toUserName(name) : undefined,
         account: { kind: 'person', issuer: options.issuer, subject },
-        ...rolesOfClaims(options.groupRoles, claims, options.groupsClaim, TOKEN_WORDING),
+        ...mapClaimsToRoles(options.groupRoles, claims, options.groupsClaim, TOKEN_WORDING),
         jti: typeof claims.jti === 'string' ? claims.jti : undefined,
         issuedAtMs: (claims.iat ?? 0) * 1000,
       };
@@ -119,7 +119,10 @@ type OidcSettings = {
  * Returns a verifier for the configured issuer, or undefined if there is none.
  * @throws ColonnadeError `misconfigured`
  */
-export function readOidc(config: OidcSettings, people: SignInSettings['people']): Oidc | undefined {
+export function loadOidcVerifier(
+  config: OidcSettings,
+  people: SignInSettings['people'],
+): OidcVerifier | undefined {
   const { oidcIssuer: issuer, oidcAudience: audience, oidcRolesFile: rolesFile } = config;
   if (issuer === undefined && audience === undefined && rolesFile === undefined) return undefined;
   if (issuer === undefined || audience === undefined || rolesFile === undefined) {

@@ -1,15 +1,15 @@
 // A deleted collection's ID can be reused anywhere in the tree, so today's tree can't say who may read its history.
 import { LIMITS, type ScopeTarget } from '@colonnade/contracts';
-import type { CollectionRecord, EstateStore, State, VersionMark } from '@colonnade/estate-store';
+import type { CollectionRecord, EstateStore, RecordState, VersionMetadata } from '@colonnade/estate-store';
 import type { Access, LocatedTarget } from './rights.ts';
 
 type Store = Pick<EstateStore, 'readStates' | 'listVersions'>;
-type CollectionState = State<CollectionRecord>;
+type CollectionState = RecordState<CollectionRecord>;
 
 const VERSIONS_AT_ONCE = 100;
 
 /**
- * Prepares targets from the past for `requireOn` and `selectOn`. A collection that still exists counts where it is now,
+ * Prepares targets from the past for `requirePermissionOn` and `createPermissionFilter`. A collection that still exists counts where it is now,
  * and a deleted one under its last parent. If that is unknown, only a scope that names the collection matches.
  * The result caches what it reads, so use it for one request only.
  */
@@ -36,7 +36,7 @@ export function createPastTargets(store: Store, { access }: { access: Pick<Acces
     return { ...target, branch };
   }
 
-  async function locateVersion(version: VersionMark): Promise<LocatedTarget> {
+  async function locateVersion(version: VersionMetadata): Promise<LocatedTarget> {
     const { pid, tgtId, tick, op } = version;
     if (!needsBranch(version) || op === 'delete' || (await readLastState(tgtId, tick)))
       return await locateAt(version, tick);
@@ -66,7 +66,7 @@ function findLastState(states: readonly CollectionState[], tick: number): Collec
 /** Returns the ticks at which a pillar was deleted or moved to another target, oldest first. */
 async function readDepartures(store: Store, pid: string): Promise<number[]> {
   const ticks: number[] = [];
-  let previous: VersionMark | undefined;
+  let previous: VersionMetadata | undefined;
   for (;;) {
     const page = await store.listVersions(pid, { after: previous?.tick, limit: VERSIONS_AT_ONCE });
     for (const version of page) {

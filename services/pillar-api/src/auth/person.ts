@@ -2,7 +2,7 @@
 // is one person, together with the tokens they create. Any other token counts as the user it names.
 import type { SignInIdentity } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
-import { type HeldRoles, userNameOf } from '@colonnade/identity';
+import { type GrantedRoles, toUserName } from '@colonnade/identity';
 import { isSignIn } from './api-token.ts';
 import type { Principal } from './authenticate.ts';
 import { isRevocation } from './revocations.ts';
@@ -11,16 +11,16 @@ import { isRevocation } from './revocations.ts';
  * A credential and the tick at which it was created. Credentials from an issuer have tick 0, because the issuer vouches
  * for them. A bearer token has an empty ID.
  */
-export type Link = { id: string; sub: string; tick: number };
+export type CredentialLink = { id: string; sub: string; tick: number };
 
 /** The holder of a credential. Proposals store this, and 0.3.0 reads `tokens` and `identity` from them. */
 export type Person = {
   /** The credential itself, followed by the chain of credentials that created it. */
-  tokens: readonly [Link, ...Link[]];
+  tokens: readonly [CredentialLink, ...CredentialLink[]];
   /** The person who signed in, either to get this credential or to create it. */
   identity?: SignInIdentity | undefined;
   /** The roles of a credential from an issuer, which leaves no lasting record in the store. */
-  held?: HeldRoles | undefined;
+  held?: GrantedRoles | undefined;
   /** The ID of a bearer token. */
   jti?: string | undefined;
   /** When a credential from an issuer was issued, which decides whether a revocation covers it. */
@@ -28,7 +28,7 @@ export type Person = {
 };
 
 /** Everything that the store knows about the person with a given name. */
-export type Traces = {
+export type PersonCredentials = {
   /** The given name, and the other names that the same issuer account goes by. */
   names: ReadonlySet<string>;
   identities: readonly SignInIdentity[];
@@ -39,7 +39,10 @@ export type Traces = {
   owns(person: Person): boolean;
 };
 
-export async function personOf(store: Pick<EstateStore, 'getToken'>, principal: Principal): Promise<Person> {
+export async function resolvePerson(
+  store: Pick<EstateStore, 'getToken'>,
+  principal: Principal,
+): Promise<Person> {
   const { sub, tokenId, bearer, wholeRoles, access } = principal;
   if (tokenId === undefined) {
     const held = { roles: [...wholeRoles], scopedRoles: [...access.scoped] };
@@ -48,10 +51,10 @@ export async function personOf(store: Pick<EstateStore, 'getToken'>, principal: 
   const token = await store.getToken(tokenId);
   // A token that was deleted during the request must not pass for a sign-in.
   if (token === undefined) return { tokens: [{ id: tokenId, sub, tick: Number.MAX_SAFE_INTEGER }] };
-  return holderOf(token);
+  return getTokenHolder(token);
 }
 
-export function holderOf(token: ApiTokenRecord): Person {
+export function getTokenHolder(token: ApiTokenRecord): Person {
   const { id, sub, tick, identity, madeBy, makers = '[]', roles, scopedRoles } = token;
   if (identity === undefined) return { tokens: [{ id, sub, tick }, ...JSON.parse(makers)], identity: madeBy };
   return {
@@ -66,17 +69,17 @@ export function holderOf(token: ApiTokenRecord): Person {
  * Returns the `makers` field for a token that this caller creates: the caller's token, the token that created it, and
  * so on. The list stops at the first token that is older than every protection.
  */
-export async function makersOf(
+export async function buildCreatorChain(
   store: Pick<EstateStore, 'getToken' | 'listProtections'>,
   principal: Principal,
 ): Promise<string> {
-  const { tokens } = await personOf(store, principal);
+  const { tokens } = await resolvePerson(store, principal);
   const oldestTick = Math.min(...(await store.listProtections()).map(({ createdTick }) => createdTick));
   const last = tokens.findIndex(({ tick }) => tick < oldestTick);
   return JSON.stringify(last < 0 ? tokens : tokens.slice(0, last + 1));
 }
 
-export function isFromIssuer({ tick }: Link): boolean {
+export function isFromIssuer({ tick }: CredentialLink): boolean {
   return tick === 0;
 }
 
@@ -88,8 +91,8 @@ export function isSameIdentity(
 }
 
 /** Returns the name on a credential and, for a person who signed in, the name that their bearer tokens have. */
-export function namesOf({ tokens: [ownToken], identity }: Person): string[] {
-  return identity?.kind === 'person' ? [ownToken.sub, userNameOf(identity.subject)] : [ownToken.sub];
+export function listPersonNames({ tokens: [ownToken], identity }: Person): string[] {
+  return identity?.kind === 'person' ? [ownToken.sub, toUserName(identity.subject)] : [ownToken.sub];
 }
 
 /**
@@ -97,15 +100,16 @@ export function namesOf({ tokens: [ownToken], identity }: Person): string[] {
  * @param tokens all token records
  * @param knownPeople credentials known from elsewhere, such as proposals, because expired sign-ins are not kept
  */
-export function tracePerson(
+export function findPersonCredentials(
   user: string,
   tokens: readonly ApiTokenRecord[],
   knownPeople: readonly Person[] = [],
-): Traces {
-  const names = new Set([userNameOf(user)]);
+): PersonCredentials {
+  const names = new Set([toUserName(user)]);
   const credentials = tokens.filter((token) => !isRevocation(token) && token.parentId === undefined);
-  const accounts = [...credentials.map(holderOf), ...knownPeople].flatMap(({ tokens: chain, identity }) =>
-    identity === undefined ? [] : [{ identity, name: chain.find(isFromIssuer)?.sub }],
+  const accounts = [...credentials.map(getTokenHolder), ...knownPeople].flatMap(
+    ({ tokens: chain, identity }) =>
+      identity === undefined ? [] : [{ identity, name: chain.find(isFromIssuer)?.sub }],
   );
   const identities = accounts
     .filter(({ identity, name }) => identity.subject === user || (name !== undefined && names.has(name)))
@@ -118,7 +122,7 @@ export function tracePerson(
     identities.some((candidate) => isSameIdentity(candidate, identity));
   for (const { identity, name } of accounts) {
     if (identity.kind !== 'person' || !isTheirs(identity)) continue;
-    names.add(userNameOf(identity.subject));
+    names.add(toUserName(identity.subject));
     if (name !== undefined) names.add(name);
   }
   const owns = ({ tokens: [ownToken], identity }: Person) => names.has(ownToken.sub) || isTheirs(identity);
@@ -128,10 +132,10 @@ export function tracePerson(
   for (const token of credentials
     .filter((credential) => !isSignIn(credential))
     .sort((a, b) => a.tick - b.tick)) {
-    const holder = holderOf(token);
+    const holder = getTokenHolder(token);
     if (owns(holder) || holder.tokens.some(({ id, sub }) => names.has(sub) || apiTokens.has(id)))
       apiTokens.set(token.id, token);
   }
-  const signIns = credentials.filter((token) => isSignIn(token) && owns(holderOf(token)));
+  const signIns = credentials.filter((token) => isSignIn(token) && owns(getTokenHolder(token)));
   return { names, identities, signIns, apiTokens: [...apiTokens.values()], owns };
 }

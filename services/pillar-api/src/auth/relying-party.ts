@@ -2,11 +2,11 @@
 // started.
 import { ColonnadeError, type PeopleSettings, type SignInPending } from '@colonnade/contracts';
 import {
+  createNotConfiguredError,
+  fetchOidcDiscovery,
   ISSUER_TIMEOUT_MS,
-  notSetUp,
-  quoteIssuer,
-  readDiscovery,
   type SignInProof,
+  sanitizeIssuerText,
 } from '@colonnade/identity';
 import * as client from 'openid-client';
 
@@ -61,7 +61,7 @@ export function createRelyingParty(
     throw new ColonnadeError('unprocessable', `${field}: ${reason}`, { field });
   };
   const requireDevice = () => {
-    if (!people.device) throw notSetUp('the device flow');
+    if (!people.device) throw createNotConfiguredError('the device flow');
   };
   return {
     /** The challenge doubles as the nonce, which binds the ID token to the client that holds the verifier. */
@@ -111,7 +111,7 @@ function buildPkceParams(code_challenge: string) {
 }
 
 async function discover({ issuer, client_id }: PeopleSettings, secret: string | undefined) {
-  const metadata = await readDiscovery(issuer).catch((cause: Error) => {
+  const metadata = await fetchOidcDiscovery(issuer).catch((cause: Error) => {
     const reason = `pillar-api cannot read the OpenID configuration of ${issuer}`;
     throw new ColonnadeError('unavailable', `${reason}: ${cause.message}`, { cause });
   });
@@ -176,7 +176,7 @@ function quoteErrorDescription(error: unknown): string {
     error instanceof client.WWWAuthenticateChallengeError
       ? (error.cause[0]?.parameters ?? {})
       : (error as { error_description?: unknown });
-  return typeof text === 'string' && text !== '' ? `. The issuer says: ${quoteIssuer(text)}` : '';
+  return typeof text === 'string' && text !== '' ? `. The issuer says: ${sanitizeIssuerText(text)}` : '';
 }
 
 function explainRefusal(error: unknown, code: string, method: string): ColonnadeError {

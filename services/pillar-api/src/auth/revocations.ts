@@ -10,11 +10,11 @@ import type { OidcIdentity } from './oidc.ts';
  */
 const PREFIX = 'revoked.';
 
-export type Revoked = { sub: string } | { jti: string };
+export type RevocationTarget = { sub: string } | { jti: string };
 
 /** Builds a revocation record. It expires once every token that it covers is too old to be accepted anyway. */
-export function revocationRecord(
-  target: Revoked,
+export function buildRevocationRecord(
+  target: RevocationTarget,
   nowMs: number,
   maxAgeS: number,
 ): Omit<ApiTokenRecord, 'tick'> {
@@ -35,7 +35,7 @@ export function isRevocation({ id }: Pick<ApiTokenRecord, 'id'>): boolean {
   return id.startsWith(PREFIX);
 }
 
-export function kindOf({ id }: Pick<ApiTokenRecord, 'id'>): 'sub' | 'jti' {
+export function getRevocationKind({ id }: Pick<ApiTokenRecord, 'id'>): 'sub' | 'jti' {
   return id.startsWith(`${PREFIX}sub.`) ? 'sub' : 'jti';
 }
 

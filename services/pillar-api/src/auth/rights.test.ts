@@ -9,8 +9,8 @@ import {
 } from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
 import { fc } from '../../../../test/support/property.ts';
-import { rightsOf } from './authenticate.ts';
-import { requireOn, selectOn } from './rights.ts';
+import { computeRights } from './authenticate.ts';
+import { createPermissionFilter, requirePermissionOn } from './rights.ts';
 
 /** The chain a ← b ← c, plus an unrelated z. */
 const TREE: readonly CollectionRecord[] = [
@@ -32,7 +32,7 @@ const tree = {
 };
 
 function buildCaller(...scopedRoles: readonly ScopedRole[]) {
-  return rightsOf({ roles: [], scopedRoles }, tree);
+  return computeRights({ roles: [], scopedRoles }, tree);
 }
 
 const buildTarget = (tgtType: ScopeTarget['tgtType'], tgtId: string, name: string): ScopeTarget => ({
@@ -92,18 +92,18 @@ test('checking one target agrees with filtering a list, and adding a role never 
     fc.asyncProperty(fc.array(anyRole, { maxLength: 3 }), anyTarget, async (roles, target) => {
       for (const permission of ['estate:read', 'pillar:write', 'secret:reveal', 'token:write'] as const) {
         const caller = buildCaller(...(roles as ScopedRole[]));
-        const isAllowed = await requireOn(caller, permission, target).then(
+        const isAllowed = await requirePermissionOn(caller, permission, target).then(
           () => true,
           (error) => {
             assert.equal((error as ColonnadeError).code, 'forbidden');
             return false;
           },
         );
-        assert.equal((await selectOn(caller, permission))(target), isAllowed);
+        assert.equal((await createPermissionFilter(caller, permission))(target), isAllowed);
         const widerCaller = buildCaller(...(roles as ScopedRole[]), { role: 'viewer', tgt_types: ['root'] });
-        if (isAllowed) await requireOn(widerCaller, permission, target);
+        if (isAllowed) await requirePermissionOn(widerCaller, permission, target);
         const hasPermission = roles.some((role) =>
-          rightsOf({ roles: [role.role], scopedRoles: [] }, tree).permissions.has(permission),
+          computeRights({ roles: [role.role], scopedRoles: [] }, tree).permissions.has(permission),
         );
         if (!hasPermission) assert.equal(isAllowed, false);
       }
@@ -117,10 +117,13 @@ test('a role for the whole estate never reads the collection tree', async () => 
     getBranch: () => Promise.reject(new ColonnadeError('unavailable', 'away')),
     listCollections: () => Promise.reject(new ColonnadeError('unavailable', 'away')),
   };
-  const estateEditor = rightsOf(
+  const estateEditor = computeRights(
     { roles: ['editor'], scopedRoles: [{ role: 'viewer', collections: ['a'] }] },
     brokenTree,
   );
-  await requireOn(estateEditor, 'pillar:write', buildTarget('collection', 'z', 'x'));
-  assert.equal((await selectOn(estateEditor, 'estate:read'))(buildTarget('collection', 'z', 'x')), true);
+  await requirePermissionOn(estateEditor, 'pillar:write', buildTarget('collection', 'z', 'x'));
+  assert.equal(
+    (await createPermissionFilter(estateEditor, 'estate:read'))(buildTarget('collection', 'z', 'x')),
+    true,
+  );
 });

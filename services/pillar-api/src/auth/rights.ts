@@ -1,9 +1,9 @@
 import {
   ColonnadeError,
+  getRolePermissions,
   isInScope,
   isSaltControlName,
   type Permission,
-  permissionsOf,
   ROLE_PERMISSIONS,
   type ScopedRole,
   type ScopeTarget,
@@ -64,10 +64,10 @@ export type LocatedTarget = ScopeTarget & { branch?: readonly string[] };
 
 /**
  * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls this for the record
- * that it shows or changes. Lists use `selectOn` instead, which filters out what the caller may not see.
+ * that it shows or changes. Lists use `createPermissionFilter` instead, which filters out what the caller may not see.
  * @throws ColonnadeError `forbidden`
  */
-export async function requireOn(
+export async function requirePermissionOn(
   { access }: { access: Access },
   permission: Permission,
   target: LocatedTarget,
@@ -103,18 +103,18 @@ export async function findDenial(check: () => Promise<void>): Promise<ColonnadeE
 }
 
 /** @throws ColonnadeError `forbidden` unless the caller may send this minion's inventory */
-export async function requireSender(
+export async function requireInventorySender(
   { access }: { access: Access },
   master: string,
   id: string,
 ): Promise<void> {
   if (access.inventoriesOf === undefined)
-    return await requireOn({ access }, 'inventory:send', { tgtType: 'minion', tgtId: id });
+    return await requirePermissionOn({ access }, 'inventory:send', { tgtType: 'minion', tgtId: id });
   access.checks.count += 1;
-  if (access.inventoriesOf !== master) throw onlyInventories(access.inventoriesOf);
+  if (access.inventoriesOf !== master) throw createInventoryOnlyError(access.inventoriesOf);
 }
 
-export function onlyInventories(master: string): ColonnadeError {
+export function createInventoryOnlyError(master: string): ColonnadeError {
   return new ColonnadeError('forbidden', `this token can only send the inventories of ${master}`, {
     reason: 'only_inventories',
   });
@@ -124,7 +124,7 @@ export function onlyInventories(master: string): ColonnadeError {
  * Whether the caller has a permission on a pillar name for every target. If `name` is omitted, the permission must
  * cover all names.
  */
-export function holdsEverywhere(
+export function hasPermissionEverywhere(
   { access }: { access: Access },
   permission: Permission,
   name?: string,
@@ -142,7 +142,7 @@ export function holdsEverywhere(
  * Returns a list filter that accepts the targets on which the caller has the permission, based on the current
  * collection tree.
  */
-export async function selectOn(
+export async function createPermissionFilter(
   { access }: { access: Access },
   permission: Permission,
 ): Promise<(target: LocatedTarget) => boolean> {
@@ -160,7 +160,7 @@ export async function selectOn(
 }
 
 function listScopedRolesWith({ scoped }: Access, permission: Permission): readonly ScopedRole[] {
-  return scoped.filter(({ role }) => permissionsOf([role]).has(permission));
+  return scoped.filter(({ role }) => getRolePermissions([role]).has(permission));
 }
 
 function needsBranch(roles: readonly ScopedRole[], { tgtType }: ScopeTarget): boolean {

@@ -1,10 +1,10 @@
-import type { GroupRole, RoleLine, SignInSettings } from '@colonnade/contracts';
+import type { GroupRole, RoleAssignment, SignInSettings } from '@colonnade/contracts';
 
 /** Lists the roles that the settings give out, each with the words that name who gets it. */
 export function listSignInRoles(
   settings: SignInSettings | undefined,
   bearerRoles: readonly GroupRole[] = [],
-): (RoleLine & { holder: string })[] {
+): (RoleAssignment & { holder: string })[] {
   const groupRoles = [...(settings?.people?.roles ?? []), ...bearerRoles];
   return [
     ...groupRoles.map((line) => ({ ...line, holder: `group ${line.group}` })),

@@ -1,7 +1,7 @@
 import type { SignInSettings } from '@colonnade/contracts';
 import {
   createSignInCheck,
-  type IssuerFaults,
+  type IssuerProblems,
   readSignInSettings,
   type SignInCheck,
 } from '@colonnade/identity';
@@ -13,7 +13,7 @@ export type SignInSetup = {
   signInSettings: SignInSettings | undefined;
   checkSignIn: SignInCheck;
   /** Filled in by the checks behind `health`. */
-  issuerFaults: IssuerFaults;
+  issuerFaults: IssuerProblems;
   /** Undefined unless sign-in is configured for people. */
   relyingParty: RelyingParty | undefined;
 };
@@ -32,7 +32,7 @@ export function readSignInSetup(
   const settings = readSignInSettings(config.signInFile);
   const file = config.oidcClientSecretFile;
   const secret = file === undefined ? undefined : readPrivateText(file, 'OIDC_CLIENT_SECRET_FILE');
-  const issuerFailures: IssuerFaults = new Map();
+  const issuerFailures: IssuerProblems = new Map();
   const isFailing = () => issuerFailures.get(settings?.people?.issuer ?? '') !== undefined;
   return {
     issuerFaults: issuerFailures,

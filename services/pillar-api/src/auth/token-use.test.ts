@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createTokenUse } from './token-use.ts';
+import { createTokenUseRecorder } from './token-use.ts';
 
 test('records the use of a token at most once a minute, even across processes, and ignores store failures', async () => {
   const recordedUses: [string, number][] = [];
   let isStoreDown = false;
-  const recordUse = createTokenUse({
+  const recordUse = createTokenUseRecorder({
     noteTokenUse: async (id, atMs) => {
       recordedUses.push([id, atMs]);
       if (isStoreDown) throw new Error('away');

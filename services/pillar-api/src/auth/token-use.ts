@@ -7,7 +7,7 @@ const RECORD_INTERVAL_MS = 60_000;
 const MAX_TRACKED_TOKENS = 10_000;
 
 /** Records the last use of each API token in the background, at most once a minute. Failed writes are dropped. */
-export function createTokenUse(store: Pick<EstateStore, 'noteTokenUse'>) {
+export function createTokenUseRecorder(store: Pick<EstateStore, 'noteTokenUse'>) {
   const triedAtMs = new Map<string, number>();
   return (
     token: Pick<ApiTokenRecord, 'id' | 'lastUsedAtMs'> & { expiresAtMs?: number | undefined },

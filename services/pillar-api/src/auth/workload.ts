@@ -1,7 +1,7 @@
 import {
   ColonnadeError,
-  ENROLMENT_TOKEN,
-  HOST_KEY,
+  ENROLLMENT_TOKEN_PATTERN,
+  HOST_KEY_PATTERN,
   type Permission,
   WORKLOAD_AUDIENCE,
   type Workload,
@@ -21,7 +21,7 @@ export type WorkloadCredential =
   | { kind: 'identity'; identity: WorkloadIdentity; token: string }
   | { kind: 'enrolment'; token: string };
 
-export type Workloads = {
+export type WorkloadAuthenticator = {
   /**
    * Returns undefined if the token is not a workload credential.
    * @throws ColonnadeError `unauthorized`, `kms_unavailable`
@@ -30,7 +30,7 @@ export type Workloads = {
 };
 
 /** The permissions of each kind of workload. None of them gives access to another workload's pillars. */
-export const RIGHTS_OF: Readonly<Record<Workload['kind'] | 'enrolment', readonly Permission[]>> = {
+export const WORKLOAD_PERMISSIONS: Readonly<Record<Workload['kind'] | 'enrolment', readonly Permission[]>> = {
   task: ['identity:self', 'identity:pillars'],
   minion: ['identity:self', 'identity:pillars'],
   master: ['identity:self', 'identity:minions'],
@@ -39,7 +39,7 @@ export const RIGHTS_OF: Readonly<Record<Workload['kind'] | 'enrolment', readonly
 };
 
 /** Returns the group that audit records show for a workload. */
-export function groupOf(credential: WorkloadCredential): string {
+export function getAuditGroup(credential: WorkloadCredential): string {
   return credential.kind === 'enrolment'
     ? 'colonnade:enrolments'
     : `colonnade:${credential.identity.workload.kind}s`;
@@ -49,11 +49,12 @@ export function groupOf(credential: WorkloadCredential): string {
  * Checks identities against both their signature and the estate. Even with a valid token, a task is refused if it is
  * unknown or has ended, and a host is refused if its enrolment was revoked.
  */
-export function createWorkloads(store: StateStore, keys: KeySet): Workloads {
+export function createWorkloadAuthenticator(store: StateStore, keys: KeySet): WorkloadAuthenticator {
   const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
   return {
     async authenticate(token, nowMs) {
-      if (ENROLMENT_TOKEN.test(token) || HOST_KEY.test(token)) return { kind: 'enrolment', token };
+      if (ENROLLMENT_TOKEN_PATTERN.test(token) || HOST_KEY_PATTERN.test(token))
+        return { kind: 'enrolment', token };
       if (!looksLikeWorkloadToken(token)) return undefined;
       const identity = await verify(token);
       if (!(await isWorkloadActive(store, identity, nowMs)))
@@ -100,7 +101,7 @@ async function isEnrolled(store: StateStore, id: string, sid: string | undefined
  * Authorization themselves. A request with two different credentials is refused.
  * @throws ColonnadeError `unauthorized`
  */
-export function tokenOf(headers: {
+export function extractToken(headers: {
   authorization?: string | undefined;
   'x-colonnade-token'?: string | string[] | undefined;
 }): string {

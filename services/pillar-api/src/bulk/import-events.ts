@@ -1,11 +1,11 @@
 import type { CollectionRecord, OutboxDraft, TaskRecord, TemplateRecord } from '@colonnade/estate-store';
 import {
-  collectionEvent,
-  estateEvent,
-  masterEvent,
-  minionEvent,
-  taskEvent,
-  templateEvent,
+  buildCollectionEvent,
+  buildEstateEvent,
+  buildMasterEvent,
+  buildMinionEvent,
+  buildTaskEvent,
+  buildTemplateEvent,
 } from '../estate/estate-events.ts';
 import type { RecordChange } from '../estate/pipeline-types.ts';
 
@@ -39,7 +39,7 @@ export function createImportEvents(importId: string): {
       const partCount = Math.ceil(allScopes.length / SCOPES_PER_EVENT);
       const importEvents = Array.from({ length: partCount }, (_, part) => {
         const partScopes = allScopes.slice(part * SCOPES_PER_EVENT, (part + 1) * SCOPES_PER_EVENT);
-        return estateEvent('estate.imported', '/import', {
+        return buildEstateEvent('estate.imported', '/import', {
           import_id: importId,
           part: BigInt(part + 1),
           parts: BigInt(partCount),
@@ -56,16 +56,18 @@ function toEvent(record: RecordChange): OutboxDraft | undefined {
   const { kind, before, after } = record;
   const verb = before === undefined ? 'registered' : 'updated';
   if (kind === 'collection')
-    return collectionEvent(
+    return buildCollectionEvent(
       `collection.${getChangeVerb(record)}`,
       (after ?? before) as CollectionRecord,
       before,
     );
   if (after === undefined) return undefined;
-  if (kind === 'master') return masterEvent(`master.${verb}`, after);
-  if (kind === 'minion') return minionEvent(`minion.${verb}`, after);
-  if (kind === 'template') return templateEvent(`template.${getChangeVerb(record)}`, after as TemplateRecord);
-  if (kind === 'task') return taskEvent(before ? 'task.state_changed' : 'task.created', after as TaskRecord);
+  if (kind === 'master') return buildMasterEvent(`master.${verb}`, after);
+  if (kind === 'minion') return buildMinionEvent(`minion.${verb}`, after);
+  if (kind === 'template')
+    return buildTemplateEvent(`template.${getChangeVerb(record)}`, after as TemplateRecord);
+  if (kind === 'task')
+    return buildTaskEvent(before ? 'task.state_changed' : 'task.created', after as TaskRecord);
   return undefined;
 }
 

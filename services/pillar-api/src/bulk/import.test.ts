@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { MERGE_OPTIONS, rootTarget, startCall } from '@colonnade/contracts';
+import { MERGE_OPTIONS_PILLAR, rootTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { type Principal, rightsOf } from '../auth/authenticate.ts';
+import { computeRights, type Principal } from '../auth/authenticate.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
-import { actorNamed, type Change, type PillarChange } from '../estate/pipeline-types.ts';
+import { type ChangeRequest, createNamedActor, type PillarChange } from '../estate/pipeline-types.ts';
 import { createEstate } from '../pipeline/submit.ts';
 import { importEstate } from './import.ts';
 
@@ -25,9 +25,9 @@ test('an import holds on to the values that it replaces only if a check needs th
     onWritten() {},
   };
   const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
-  const actor = actorNamed('ann');
+  const actor = createNamedActor('ann');
   const options = { users: 'deep' };
-  const stored: Record<string, Value> = { motd: 'a long text', [MERGE_OPTIONS]: options };
+  const stored: Record<string, Value> = { motd: 'a long text', [MERGE_OPTIONS_PILLAR]: options };
   const mutations = Object.entries(stored).map(
     ([name, value]): Mutation => ({
       kind: 'pillar.create',
@@ -37,7 +37,7 @@ test('an import holds on to the values that it replaces only if a check needs th
   await estate.submit({ door: 'pillar', actor, mutations });
 
   let previewedChanges: readonly PillarChange[] = [];
-  const preview = async (change: Change) => {
+  const preview = async (change: ChangeRequest) => {
     const outcome = await estate.preview(change);
     previewedChanges = outcome.pillars;
     return outcome;
@@ -49,7 +49,7 @@ test('an import holds on to the values that it replaces only if a check needs th
   const { counts } = await importEstate(deps as unknown as Parameters<typeof importEstate>[0], {
     stream: Readable.from(lines),
     format: 'json',
-    principal: { sub: 'ann', ...rightsOf({ roles: ['admin'], scopedRoles: [] }, store) } as Principal,
+    principal: { sub: 'ann', ...computeRights({ roles: ['admin'], scopedRoles: [] }, store) } as Principal,
     actor,
     signal: new AbortController().signal,
     dryRun: false,

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import {
   type BulkFormat,
-  type Call,
+  type CallContext,
   ColonnadeError,
   hasOutline,
   type ImportReport,
-  MERGE_OPTIONS,
+  MERGE_OPTIONS_PILLAR,
   zBulkRecord,
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
@@ -13,26 +13,26 @@ import type { Principal } from '../auth/authenticate.ts';
 import { viewOutcome } from '../effects/coverage.ts';
 import { withFinalValue } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Actor, Fault, RecordChange } from '../estate/pipeline-types.ts';
+import type { Actor, ChangeProblem, RecordChange } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { recipesIn } from '../generated/slots.ts';
+import { listPerMinionRecipes } from '../generated/slots.ts';
 import type { Kms } from '../kms/kms.ts';
-import { rulingOf } from '../minions/membership/ruling.ts';
-import { withJoined } from '../minions/membership/settle.ts';
-import { receivedSides } from '../pipeline/records.ts';
-import type { Schemas } from '../schemas/schemas.ts';
+import { getRuleSet } from '../minions/membership/ruling.ts';
+import { computeImportedMemberships } from '../minions/membership/settle.ts';
+import { listMinionFacingPillars } from '../pipeline/records.ts';
+import type { SchemaEngine } from '../schemas/schemas.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
-import type { Events } from '../telemetry.ts';
-import { createMergeWarnings } from './merge-warnings.ts';
-import { atLine, identityOf, planRecord } from './plan.ts';
-import { createLookup, recordOf, type Step } from './planned.ts';
-import { readAhead } from './read-ahead.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { createMergeWarningCollector } from './merge-warnings.ts';
+import { getRecordIdentity, planRecord, withLineNumber } from './plan.ts';
+import { createImportLookup, type ImportStep, toRecordChange } from './planned.ts';
+import { prefetchRecords } from './read-ahead.ts';
 import { createTruncationCheck, readRecordGroups } from './read-records.ts';
-import { checkConfirmed, createReporting, type Reporting } from './report.ts';
-import { createStaging, forEachBatch } from './staging.ts';
-import { findTypeChanges, warningsOf } from './warnings.ts';
+import { assertConfirmed, createImportReporter, type ImportReporter } from './report.ts';
+import { createImportStaging, forEachBatch } from './staging.ts';
+import { findRecordWarnings, findTypeChanges } from './warnings.ts';
 
-export type ImportAsk = {
+export type EstateImportOptions = {
   stream: AsyncIterable<Uint8Array>;
   format: BulkFormat;
   principal: Principal;
@@ -48,9 +48,9 @@ export type ImportAsk = {
 type Deps = {
   estate: Estate;
   kms: Kms;
-  schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
-  newCall: () => Call;
+  newCall: () => CallContext;
   /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
 };
@@ -63,22 +63,24 @@ type Deps = {
  */
 export async function importEstate(
   { estate, kms, schemas, subscriptions, newCall, maxMib }: Deps,
-  options: ImportAsk,
+  options: EstateImportOptions,
 ): Promise<ImportReport> {
   const { store } = estate;
   const { principal, actor, dryRun, showsEffects, signal } = options;
   const { clock: comparedClock } = await readChanges(store);
-  const reporter = createReporting(options.replaceSecrets);
-  const staging = createStaging({ estate, kms, newCall }, principal);
+  const reporter = createImportReporter(options.replaceSecrets);
+  const staging = createImportStaging({ estate, kms, newCall }, principal);
   // Pillars use the most memory, and only previews and schema checks need all of them. Schemas exist only if reviews
   // are enabled.
   const skipsSchemas = actor.way === 'emergency' && principal.access.whole.has('review:write');
   const keepsPillars = showsEffects || (!skipsSchemas && (await store.hasReviews()));
   const isKept = ({ kind, before, after }: RecordChange) =>
-    keepsPillars || kind !== 'pillar' || recipesIn(before).length + recipesIn(after).length > 0;
+    keepsPillars ||
+    kind !== 'pillar' ||
+    listPerMinionRecipes(before).length + listPerMinionRecipes(after).length > 0;
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
-  const mergeWarnings = createMergeWarnings(showsEffects);
+  const mergeWarnings = createMergeWarningCollector(showsEffects);
   try {
     await forEachBatch(
       planRecords(estate, { schemas, subscriptions }, options, reporter),
@@ -88,7 +90,7 @@ export async function importEstate(
         for (const { line, planned } of steps) {
           if (planned.change === undefined) continue;
           const mutation = planned.seal === undefined ? planned.change : withFinalValue(planned.change, null);
-          const record = withoutEarlierContent(recordOf({ change: mutation, stored: planned.stored }));
+          const record = withoutEarlierContent(toRecordChange({ change: mutation, stored: planned.stored }));
           if (!canHaveEffects(record)) continue;
           if (dryRun) mergeWarnings.add(line, planned.key, mutation, record);
           if (!isKept(record)) continue;
@@ -117,7 +119,7 @@ export async function importEstate(
           outcome: viewOutcome(outcome.effects, { coverageOf: outcome.coverageOf }),
         }),
       };
-    checkConfirmed(options.confirm, reporter);
+    assertConfirmed(options.confirm, reporter);
     return reporter.report({
       dry_run: false,
       clock: (await staging.submit(change, outcome)) ?? comparedClock.tick,
@@ -129,14 +131,18 @@ export async function importEstate(
 }
 
 /** Rejects the whole import. A schema violation can involve several records, so a dry run reports it at line 1. */
-function rejectImport({ detail, error: cause }: Fault, dryRun: boolean, reporter: Reporting): void {
+function rejectImport(
+  { detail, error: cause }: ChangeProblem,
+  dryRun: boolean,
+  reporter: ImportReporter,
+): void {
   if (!dryRun) throw new ColonnadeError(cause.code, `${detail}; nothing was imported`, { cause });
   reporter.refuse(1, new ColonnadeError(cause.code, detail, { cause }));
 }
 
 /** Whether a record can change what a minion receives outside a task. */
 function canHaveEffects(record: RecordChange): boolean {
-  if (record.kind === 'pillar') return receivedSides([record]).length > 0;
+  if (record.kind === 'pillar') return listMinionFacingPillars([record]).length > 0;
   return record.kind !== 'task' && record.kind !== 'template' && record.kind !== 'service';
 }
 
@@ -147,7 +153,11 @@ function canHaveEffects(record: RecordChange): boolean {
 function withoutEarlierContent(record: RecordChange): RecordChange {
   if (record.before === undefined) return record;
   if (record.kind === 'inventory') return { ...record, before: { ...record.before, facts: null } };
-  if (record.kind !== 'pillar' || record.before.name === MERGE_OPTIONS || hasOutline(record.before.value))
+  if (
+    record.kind !== 'pillar' ||
+    record.before.name === MERGE_OPTIONS_PILLAR ||
+    hasOutline(record.before.value)
+  )
     return record;
   return { ...record, before: { ...record.before, value: null } };
 }
@@ -156,23 +166,23 @@ function withoutEarlierContent(record: RecordChange): RecordChange {
 async function* planRecords(
   { store, checkRecord }: Estate,
   checks: Pick<Deps, 'schemas' | 'subscriptions'>,
-  { stream, format, principal, actor, dryRun, replaceSecrets }: ImportAsk,
-  { refuse, warn }: Pick<Reporting, 'refuse' | 'warn'>,
-): AsyncGenerator<Step> {
-  const lookup = createLookup(store);
-  const rules = rulingOf(await store.listCollections());
+  { stream, format, principal, actor, dryRun, replaceSecrets }: EstateImportOptions,
+  { refuse, warn }: Pick<ImportReporter, 'refuse' | 'warn'>,
+): AsyncGenerator<ImportStep> {
+  const lookup = createImportLookup(store);
+  const rules = getRuleSet(await store.listCollections());
   const seen = new Set<string>();
   const truncationCheck = createTruncationCheck();
   const handleError = (line: number, error: unknown) => {
     if (!(error instanceof ColonnadeError) || error.retryable || error.code === 'internal') throw error;
-    if (!dryRun) throw atLine(line, error);
+    if (!dryRun) throw withLineNumber(line, error);
     refuse(line, error);
   };
   let line = 1;
   async function* readAll() {
     for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
       const records = group.flatMap((entry) => ('record' in entry ? [entry.record] : []));
-      const prefetched = await readAhead(store, lookup, records, principal.sub);
+      const prefetched = await prefetchRecords(store, lookup, records, principal.sub);
       const checkContext = { door: 'import', actor, principal, findPillar: prefetched.findPillar } as const;
       const check = async (record: RecordChange) =>
         warn(
@@ -206,16 +216,20 @@ async function* planRecords(
       if (record.kind === 'schema' && !(await store.hasReviews()))
         throw new ColonnadeError('conflict', 'a schema needs reviews; run "colonnade review enable" first');
       const planned = await planRecord(planning, record);
-      const identity = identityOf(planned);
+      const identity = getRecordIdentity(planned);
       if (seen.has(identity))
         throw new ColonnadeError('unprocessable', 'this record appears twice in the file');
       seen.add(identity);
       const { change } = planned;
       if (change?.kind === 'minion.put')
-        change.byRule = withJoined(rules, { ...change.record, facts: undefined }, change.byRule);
+        change.byRule = computeImportedMemberships(
+          rules,
+          { ...change.record, facts: undefined },
+          change.byRule,
+        );
       if (change !== undefined) lookup.note(change);
       warn((planned.warnings ?? []).map((detail) => ({ line, detail, isOfSecret: false })));
-      if ('record' in entry) warn(warningsOf(line, record, entry));
+      if ('record' in entry) warn(findRecordWarnings(line, record, entry));
       yield { line, planned };
     } catch (error) {
       handleError(line, error);
@@ -237,7 +251,7 @@ const IDLE_MS = 10 * 60_000;
  */
 export async function sweepImports(
   store: Pick<EstateStore, 'sweepImports'>,
-  events: Pick<Events, 'importsSwept'>,
+  events: Pick<Telemetry, 'importsSwept'>,
 ): Promise<void> {
   const swept = await store.sweepImports(IDLE_MS);
   if (swept > 0) events.importsSwept({ swept });

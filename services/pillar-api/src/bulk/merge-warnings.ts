@@ -3,26 +3,26 @@ import type { ImportChange } from '@colonnade/estate-store';
 import { isMapping } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import {
-  type Change,
-  type Outcome,
-  ofKind,
+  type ChangeOutcome,
+  type ChangeRequest,
+  filterByKind,
   type PillarChange,
   type RecordChange,
 } from '../estate/pipeline-types.ts';
-import type { Warning } from './warnings.ts';
+import type { ImportWarning } from './warnings.ts';
 
 /** Comparing all minions is slow, so an import with more changes gets these warnings only along with its effects. */
 const MAX_CHANGES = 100;
 const COMPARE_TIMEOUT_MS = 5000;
 
 /** Collects the changes of a dry run, to warn about pillars that lose or that hide a mapping. */
-export function createMergeWarnings(showsEffects: boolean) {
+export function createMergeWarningCollector(showsEffects: boolean) {
   const lines = new Map<string, number>();
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
 
-  async function compare(estate: Estate, change: Change): Promise<Outcome | undefined> {
-    if (mutations.length > MAX_CHANGES || !ofKind(records, 'pillar').some(canCauseMergeWarning))
+  async function compare(estate: Estate, change: ChangeRequest): Promise<ChangeOutcome | undefined> {
+    if (mutations.length > MAX_CHANGES || !filterByKind(records, 'pillar').some(canCauseMergeWarning))
       return undefined;
     const timeout = AbortSignal.timeout(COMPARE_TIMEOUT_MS);
     const signal = AbortSignal.any([timeout, ...(change.signal ? [change.signal] : [])]);
@@ -49,7 +49,7 @@ export function createMergeWarnings(showsEffects: boolean) {
       records.push(record);
     },
     /** Returns the outcome's warnings too, each at the line of its pillar. */
-    async find(estate: Estate, change: Change, outcome: Outcome): Promise<Warning[]> {
+    async find(estate: Estate, change: ChangeRequest, outcome: ChangeOutcome): Promise<ImportWarning[]> {
       const comparison = showsEffects ? undefined : await compare(estate, change);
       const warnings = [...outcome.warnings, ...(comparison?.warnings ?? [])];
       const distinct = new Map(

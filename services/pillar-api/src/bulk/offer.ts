@@ -1,19 +1,19 @@
-import type { Changed } from '@colonnade/audit';
+import type { ChangedObject } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import type { Door, Offered, RecordChange } from '../estate/pipeline-types.ts';
-import { refuses } from '../pipeline/doors.ts';
+import type { EntryPoint, ProposableWrite, RecordChange } from '../estate/pipeline-types.ts';
+import { isCheckEnforced } from '../pipeline/doors.ts';
 import { createImportEvents } from './import-events.ts';
-import type { Planned } from './planned.ts';
+import type { PlannedRecord } from './planned.ts';
 
 /**
  * Collects staged changes, up to the number that a proposal can hold. Rule-based memberships and unchanged scopes are
  * omitted, because they are recomputed when the proposal is applied.
  */
-export function createOffer(importId: string) {
+export function createProposalCollector(importId: string) {
   const mutations: ImportChange[] = [];
   const records: RecordChange[] = [];
-  const staged: Changed[] = [];
+  const staged: ChangedObject[] = [];
   const events = createImportEvents(importId);
   let bytes = 0;
   let more = 0;
@@ -21,7 +21,7 @@ export function createOffer(importId: string) {
     addQuiet(changes: readonly ImportChange[]): void {
       mutations.push(...changes.filter(({ kind }) => kind !== 'scope.requireSharedUnchanged'));
     },
-    add({ change, event }: Planned, record: RecordChange, audited: Changed, size: number): void {
+    add({ change, event }: PlannedRecord, record: RecordChange, audited: ChangedObject, size: number): void {
       bytes += size - LIMITS.importChangeBytes;
       if (staged.length === LIMITS.proposalChanges || bytes > LIMITS.proposalBytes) {
         more += 1;
@@ -32,9 +32,15 @@ export function createOffer(importId: string) {
       events.add(record, event);
       staged.push(audited);
     },
-    read: (door: Door): Offered => ({
+    read: (door: EntryPoint): ProposableWrite => ({
       // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
-      content: { mutations, events: events.drafts(), staged, door, isForced: !refuses(door, 'references') },
+      content: {
+        mutations,
+        events: events.drafts(),
+        staged,
+        door,
+        isForced: !isCheckEnforced(door, 'references'),
+      },
       records,
       more,
     }),

@@ -1,24 +1,31 @@
 import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
-import { namedCollections, wholeRecord } from '@colonnade/estate-store';
+import { getExplicitCollections, requireAllFields } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { requirePermission } from '../auth/rights.ts';
-import { inventoryEvent } from '../estate/estate-events.ts';
-import { refuse } from '../estate/refuse.ts';
-import { serveField } from '../estate/view-fields.ts';
-import { ruleText } from '../minions/membership/rule.ts';
-import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
-import { subscriberOf } from '../subscriptions/subscriber.ts';
-import { isUnchanged, type Of, type Planned, type Planning, shown, unknownMaster } from './planned.ts';
+import { buildInventoryEvent } from '../estate/estate-events.ts';
+import { createFieldError } from '../estate/refuse.ts';
+import { toServeField } from '../estate/view-fields.ts';
+import { serializeRule } from '../minions/membership/rule.ts';
+import { checkEventTypes, toStoredEventTypes } from '../service-events/own-types.ts';
+import { toSubscriber } from '../subscriptions/subscriber.ts';
+import {
+  createUnknownMasterError,
+  type ImportRecord,
+  isUnchanged,
+  type PlannedRecord,
+  type PlanningContext,
+  toDiffValues,
+} from './planned.ts';
 
 export async function planCollection(
-  { principal, lookup }: Planning,
-  input: Of<'collection'>,
-): Promise<Planned> {
+  { principal, lookup }: PlanningContext,
+  input: ImportRecord<'collection'>,
+): Promise<PlannedRecord> {
   const { id, name } = input;
   const parentId = input.parent_id ?? undefined;
   const parent = parentId === undefined ? undefined : await lookup.getCollection(parentId);
   if (parentId !== undefined && parent === undefined) {
-    throw refuse(
+    throw createFieldError(
       'parent_id',
       'no such collection; it must be in the estate, or come before this record in the file',
     );
@@ -26,11 +33,11 @@ export async function planCollection(
   const existing = await lookup.getCollection(id);
   const owner = input.owner ?? parent?.owner ?? existing?.owner ?? principal.sub;
   if (parent !== undefined && owner !== parent.owner)
-    throw refuse('owner', 'a child collection must have the same owner as its parent');
+    throw createFieldError('owner', 'a child collection must have the same owner as its parent');
   if (existing !== undefined && existing.owner !== owner)
-    throw refuse('owner', 'cannot be changed by an import');
-  const record = wholeRecord('collection.put', { id, name, parentId, owner });
-  const rule = input.rule === undefined ? (existing?.rule ?? null) : ruleText(input.rule);
+    throw createFieldError('owner', 'cannot be changed by an import');
+  const record = requireAllFields('collection.put', { id, name, parentId, owner });
+  const rule = input.rule === undefined ? (existing?.rule ?? null) : serializeRule(input.rule);
   const hasRuleChanged = rule !== (existing?.rule ?? null);
   const planned = {
     kind: 'collection',
@@ -52,54 +59,60 @@ function toCollectionValue({ name, parentId, owner }: Collection, rule: string |
   return Object.assign(fromPlain({ name, parent_id: parentId ?? null, owner }) as ValueObject, ruleField);
 }
 
-export async function planMaster({ lookup }: Planning, input: Of<'master'>): Promise<Planned> {
+export async function planMaster(
+  { lookup }: PlanningContext,
+  input: ImportRecord<'master'>,
+): Promise<PlannedRecord> {
   const { id } = input;
   const existing = await lookup.getMaster(id);
   const envs = input.envs ?? existing?.envs ?? [];
   const onUnknownMinion = input.on_unknown_minion ?? existing?.onUnknownMinion ?? 'register';
-  const record = wholeRecord('master.put', {
+  const record = requireAllFields('master.put', {
     id,
     envs,
     onUnknownMinion,
-    ...serveField(input.serve ?? existing?.serve),
+    ...toServeField(input.serve ?? existing?.serve),
     tokenIds: existing?.tokenIds ?? [],
   });
   const toView = (master: Pick<typeof record, 'envs' | 'onUnknownMinion' | 'serve'>) => ({
     envs: [...master.envs],
     on_unknown_minion: master.onUnknownMinion,
-    ...serveField(master.serve),
+    ...toServeField(master.serve),
   });
   const planned = {
     kind: 'master',
     key: id,
     stored: existing,
-    ...shown(existing && toView(existing), toView(record)),
+    ...toDiffValues(existing && toView(existing), toView(record)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   return { ...planned, change: { kind: 'master.put', expect: existing?.tick ?? 'absent', record } };
 }
 
-export async function planMinion({ principal, lookup }: Planning, input: Of<'minion'>): Promise<Planned> {
+export async function planMinion(
+  { principal, lookup }: PlanningContext,
+  input: ImportRecord<'minion'>,
+): Promise<PlannedRecord> {
   const { master, id } = input;
   if ((await lookup.getMaster(master)) === undefined) {
-    throw unknownMaster();
+    throw createUnknownMasterError();
   }
   const existing = await lookup.getMinion(master, id);
   // Rule-based memberships cannot be imported.
-  const explicit = existing && { collections: namedCollections(existing) };
+  const explicit = existing && { collections: getExplicitCollections(existing) };
   const collections = input.collections ?? explicit?.collections ?? [];
   for (const [index, collection] of collections.entries()) {
     if ((await lookup.getCollection(collection)) !== undefined) continue;
-    throw refuse(`collections.${index}`, 'no such collection');
+    throw createFieldError(`collections.${index}`, 'no such collection');
   }
   const registeredBy = existing?.registeredBy ?? principal.sub;
-  const record = wholeRecord('minion.put', { master, id, collections, registeredBy });
+  const record = requireAllFields('minion.put', { master, id, collections, registeredBy });
   const toView = (minion: { collections: readonly string[] }) => ({ collections: [...minion.collections] });
   const planned = {
     kind: 'minion',
     stored: existing,
     key: `${master}/${id}`,
-    ...shown(explicit && toView(explicit), toView(record)),
+    ...toDiffValues(explicit && toView(explicit), toView(record)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   return {
@@ -109,9 +122,12 @@ export async function planMinion({ principal, lookup }: Planning, input: Of<'min
 }
 
 /** @throws ColonnadeError unknown_master */
-export async function planInventory({ lookup }: Planning, input: Of<'inventory'>): Promise<Planned> {
+export async function planInventory(
+  { lookup }: PlanningContext,
+  input: ImportRecord<'inventory'>,
+): Promise<PlannedRecord> {
   const { master, minion_id: id, facts: sentFacts } = input;
-  if ((await lookup.getMaster(master)) === undefined) throw unknownMaster();
+  if ((await lookup.getMaster(master)) === undefined) throw createUnknownMasterError();
   const existing = await lookup.getInventory(master, id);
   const facts = encodeTree(zInventoryFacts, sentFacts);
   const values = existing === undefined ? { after: facts } : { before: existing.facts, after: facts };
@@ -121,7 +137,7 @@ export async function planInventory({ lookup }: Planning, input: Of<'inventory'>
   return {
     ...planned,
     change: { kind: 'inventory.put', expect: existing?.tick ?? 'absent', record: { master, id, facts } },
-    event: inventoryEvent('minion.inventory-received', { master, id, facts: sentFacts, state }),
+    event: buildInventoryEvent('minion.inventory-received', { master, id, facts: sentFacts, state }),
   };
 }
 
@@ -131,23 +147,23 @@ export async function planInventory({ lookup }: Planning, input: Of<'inventory'>
  * @throws ColonnadeError unprocessable (invalid schema) | too_large | forbidden
  */
 export async function planService(
-  { principal, lookup, schemas, subscriptions }: Planning,
-  { id, types, subscription }: Of<'service'>,
-): Promise<Planned> {
+  { principal, lookup, schemas, subscriptions }: PlanningContext,
+  { id, types, subscription }: ImportRecord<'service'>,
+): Promise<PlannedRecord> {
   const existing = await lookup.getService(id);
-  const subscriber = existing && subscriberOf(existing);
-  const after = toServiceValue(valueOfTypes(types), subscription ?? subscriber?.wants);
+  const subscriber = existing && toSubscriber(existing);
+  const after = toServiceValue(toStoredEventTypes(types), subscription ?? subscriber?.wants);
   const before = existing === undefined ? {} : { before: toServiceValue(existing.types, subscriber?.wants) };
   const planned = { kind: 'service', key: id, stored: existing, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   // Check early, because planning a subscription uses other services.
   requirePermission(principal.access.whole, 'service:write');
-  await checkTypes(schemas, principal.rateKey, types);
+  await checkEventTypes(schemas, principal.rateKey, types);
   const { tick: _, ...existingFields } = existing ?? { tick: 0, enrolmentIds: [] };
   const subscriptionField = subscription && {
     subscription: await subscriptions.plan(subscription, subscriber),
   };
-  const record = { ...existingFields, ...subscriptionField, id, types: valueOfTypes(types) };
+  const record = { ...existingFields, ...subscriptionField, id, types: toStoredEventTypes(types) };
   return { ...planned, change: { kind: 'service.put', expect: existing?.tick ?? 'absent', record } };
 }
 

@@ -1,45 +1,45 @@
 import {
   ColonnadeError,
   ENC_MARKER,
+  formatQuantity,
   hasOutline,
   isWholeSecret,
   joinOutline,
   type PillarContext,
-  quantity,
   readOutline,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { checkSent, requireOutlinePlace } from '@colonnade/merge';
+import { assertOutlineAllowed, assertValidOutline } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import {
+  createMarker,
+  describeFieldPath,
+  formatFieldPath,
   GENERATED_PREFIX,
-  generatedNameOf,
+  getGeneratedPillarName,
   isGeneratedName,
+  listMarkers,
+  listSealedFields,
   mapMarkers,
-  markerOf,
-  markersIn,
-  outlineOf,
-  plainOf,
-  type Step,
-  sealedIn,
-  showPath,
-  writePath,
+  outlineToValue,
+  type PathStep,
+  valueToOutline,
 } from '@colonnade/value/outline';
-import { refuse } from '../estate/refuse.ts';
-import { findOutlived, forgetValues, warnOfOutlived } from '../generated/outlived.ts';
+import { createFieldError } from '../estate/refuse.ts';
+import { clearGeneratedValues, describeOutlivedValue, findOutlivedValues } from '../generated/outlived.ts';
 import { type OutlinePlan, planOutline } from '../secrets/outlines/plan.ts';
-import { readableIn, wasPlain } from '../secrets/outlines/write.ts';
+import { createPlainValueMatcher, wasStoredAsPlain } from '../secrets/outlines/write.ts';
 import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
-import type { Of, Planned, Planning } from './planned.ts';
+import type { ImportRecord, PlannedRecord, PlanningContext } from './planned.ts';
 
 /** The value to store for a pillar record, and the steps needed before it can be stored. */
-export type Content = { value: Value; isSecret: boolean; details: Partial<Planned> };
+export type PlannedPillarValue = { value: Value; isSecret: boolean; details: Partial<PlannedRecord> };
 
 /** A placeholder used in the change until crypto-kms has encrypted the fields. */
 const NOT_SEALED = { [ENC_MARKER]: null };
 
 /** Whether to plan a record as an outline. This includes a plain value that replaces an outline. */
-export function needsOutline(input: Of<'pillar'>, existing: PillarRecord | undefined): boolean {
+export function needsOutline(input: ImportRecord<'pillar'>, existing: PillarRecord | undefined): boolean {
   if (input.outline !== undefined || input.hidden === true) return true;
   return existing !== undefined && hasOutline(existing.value) && !input.is_secret;
 }
@@ -50,48 +50,51 @@ export function needsOutline(input: Of<'pillar'>, existing: PillarRecord | undef
  * @throws ColonnadeError if the record is invalid or the caller may not write it
  */
 export async function planOutlineRecord(
-  { replaceSecrets, store }: Planning,
-  input: Of<'pillar'>,
+  { replaceSecrets, store }: PlanningContext,
+  input: ImportRecord<'pillar'>,
   context: PillarContext,
   existing: PillarRecord | undefined,
-): Promise<Content> {
+): Promise<PlannedPillarValue> {
   const { sent, enc } = readRecord(input);
   if (existing !== undefined && isWholeSecret(existing))
-    throw refuse(
+    throw createFieldError(
       'outline',
       'the stored pillar is encrypted as a whole; an import cannot change that, so unseal it first',
     );
   const before = existing && readOutline(existing.value);
   const hidden = input.hidden ?? before?.hidden ?? false;
   const generated = enc !== undefined && isGeneratedName(input.name) && context.tgtType === 'minion';
-  if (!generated && input.name.startsWith(GENERATED_PREFIX)) throw reservedName();
+  if (!generated && input.name.startsWith(GENERATED_PREFIX)) throw createReservedNameError();
 
   const exported = enc === undefined ? undefined : joinOutline(enc, { value: sent, hidden, generated });
   const exportedPillar = { ...context, pid: existing?.pid, value: exported ?? null };
-  const outlived = await findOutlived(store, exportedPillar, existing ? [existing] : []);
+  const outlived = await findOutlivedValues(store, exportedPillar, existing ? [existing] : []);
   if (generated && outlived.length > 0) {
     const warning = `${input.name} is not imported, because its minion was deleted after this value was generated`;
     return { value: null, isSecret: true, details: { warnings: [warning] } };
   }
   const warningsField = outlived.length > 0 && {
-    warnings: outlived.map((outlivedValue) => warnOfOutlived(input.name, outlivedValue)),
+    warnings: outlived.map((outlivedValue) => describeOutlivedValue(input.name, outlivedValue)),
   };
 
-  const plan = planOutline(sent, enc === undefined ? (before?.value ?? null) : forgetValues(sent, outlived));
-  const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
+  const plan = planOutline(
+    sent,
+    enc === undefined ? (before?.value ?? null) : clearGeneratedValues(sent, outlived),
+  );
+  const ids = new Set(listSealedFields(plan.outline).map(({ id }) => id));
   const keptIds = new Set(listSecretIds(plan.outline).map(({ id }) => id));
   const lostSecret = listSecretIds(before?.value ?? null).find(({ id }) => !keptIds.has(id));
   if (lostSecret !== undefined && !replaceSecrets) {
-    const message = `outline: it replaces or removes the stored secret ${showPath(lostSecret.path, input.name)}; keep it, or allow replace_secrets (--replace-secrets)`;
+    const message = `outline: it replaces or removes the stored secret ${describeFieldPath(lostSecret.path, input.name)}; keep it, or allow replace_secrets (--replace-secrets)`;
     throw new ColonnadeError('secret_immutable', message, { field: 'outline' });
   }
-  if (wasPlain(findNewlySecretFields(plan, before?.value ?? null), existing))
-    throw refuse(
+  if (wasStoredAsPlain(findNewlySecretFields(plan, before?.value ?? null), existing))
+    throw createFieldError(
       'outline',
       'a new secret field is already stored in plain text; an import cannot purge that, so seal the field first',
     );
 
-  const plain = hidden ? undefined : plainOf(plan.outline);
+  const plain = hidden ? undefined : outlineToValue(plan.outline);
   if (plain !== undefined) {
     checkPlainValue(plain);
     return {
@@ -100,15 +103,15 @@ export async function planOutlineRecord(
       details: { after: plain, ...(existing?.isSecret === false && { before: existing.value }) },
     };
   }
-  requireOutlinePlace(context);
+  assertOutlineAllowed(context);
   const outline = { value: plan.outline, hidden, generated };
   const stored = exported ?? (before && existing?.value);
   const details = {
     outline: [
       hidden,
-      mapMarkers(sent, ({ tag, marker }) => (tag === '!secret' ? markerOf(tag, null) : marker)),
+      mapMarkers(sent, ({ tag, marker }) => (tag === '!secret' ? createMarker(tag, null) : marker)),
     ],
-    holds: `an outline with ${quantity(ids.size, 'secret field')}`,
+    holds: `an outline with ${formatQuantity(ids.size, 'secret field')}`,
     fields: { context, stored, plan, hidden },
     ...(enc !== undefined && { verify: context }),
     ...warningsField,
@@ -117,10 +120,10 @@ export async function planOutlineRecord(
 }
 
 /** Returns the IDs of an outline's secret fields, and the names under which minions store its generated values. */
-function listSecretIds(outline: Value): { id: string; path: readonly Step[] }[] {
-  return markersIn(outline).flatMap(({ tag, marker, path }) => {
-    const generatedName = tag === '!generate' ? generatedNameOf(marker) : undefined;
-    return (generatedName === undefined ? sealedIn(marker).map(({ id }) => id) : [generatedName]).map(
+function listSecretIds(outline: Value): { id: string; path: readonly PathStep[] }[] {
+  return listMarkers(outline).flatMap(({ tag, marker, path }) => {
+    const generatedName = tag === '!generate' ? getGeneratedPillarName(marker) : undefined;
+    return (generatedName === undefined ? listSealedFields(marker).map(({ id }) => id) : [generatedName]).map(
       (id) => ({ id, path }),
     );
   });
@@ -131,29 +134,32 @@ function listSecretIds(outline: Value): { id: string; path: readonly Step[] }[] 
  * elsewhere in the outline, since a purge could not hide that value.
  */
 function findNewlySecretFields({ outline, set }: OutlinePlan, before: Value): OutlinePlan['set'] {
-  const sealedPaths = new Set(sealedIn(before).map(({ path }) => writePath(path)));
-  const replacements = sealedIn(outline).filter(({ path }) => sealedPaths.has(writePath(path)));
+  const sealedPaths = new Set(listSealedFields(before).map(({ path }) => formatFieldPath(path)));
+  const replacements = listSealedFields(outline).filter(({ path }) => sealedPaths.has(formatFieldPath(path)));
   const ids = new Set(replacements.map(({ id }) => id));
-  const staysPlain = readableIn(outline);
+  const staysPlain = createPlainValueMatcher(outline);
   return set.filter((field) => !(ids.has(field.id) && staysPlain(field)));
 }
 
-function readRecord({ outline, value, is_secret: isSecret }: Of<'pillar'>): { sent: Value; enc?: Value } {
-  if (outline === undefined && value === undefined) throw refuse('value', 'is missing');
-  const sent = outline === undefined ? outlineOf(value ?? null) : outline;
+function readRecord({ outline, value, is_secret: isSecret }: ImportRecord<'pillar'>): {
+  sent: Value;
+  enc?: Value;
+} {
+  if (outline === undefined && value === undefined) throw createFieldError('value', 'is missing');
+  const sent = outline === undefined ? valueToOutline(value ?? null) : outline;
   const isExported = outline !== undefined && value !== undefined;
-  if (isExported && !isSealedValue(value)) throw refuse('outline', 'give either value or outline');
+  if (isExported && !isSealedValue(value)) throw createFieldError('outline', 'give either value or outline');
   if (isSecret && !isExported)
-    throw refuse(
+    throw createFieldError(
       'is_secret',
       'cannot be combined with outline or hidden; mark the secret fields with !secret',
     );
-  checkSent(sent);
+  assertValidOutline(sent);
   return isExported ? { sent, enc: value } : { sent };
 }
 
-export function reservedName(): ColonnadeError {
-  return refuse(
+export function createReservedNameError(): ColonnadeError {
+  return createFieldError(
     'name',
     `names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate creates`,
   );

@@ -1,17 +1,17 @@
 import { valuesEqual } from '@colonnade/value';
-import { refuse } from '../estate/refuse.ts';
-import { draftSchema, schemaForm } from '../estate/schema-form.ts';
-import type { Of, Planned, Planning } from './planned.ts';
+import { createFieldError } from '../estate/refuse.ts';
+import { draftSchema, toSchemaForm } from '../estate/schema-form.ts';
+import type { ImportRecord, PlannedRecord, PlanningContext } from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) */
 export async function planSchema(
-  { principal, lookup, schemas }: Planning,
-  input: Of<'schema'>,
-): Promise<Planned> {
+  { principal, lookup, schemas }: PlanningContext,
+  input: ImportRecord<'schema'>,
+): Promise<PlannedRecord> {
   const { collection_id: collectionId, name } = input;
   const record = draftSchema({ collectionId, name }, input);
   const existing = await lookup.getSchema(record.id);
-  const [before, after] = [existing && schemaForm(existing), schemaForm(record)];
+  const [before, after] = [existing && toSchemaForm(existing), toSchemaForm(record)];
   const planned = {
     kind: 'schema',
     key: record.id,
@@ -21,7 +21,10 @@ export async function planSchema(
   } as const;
   if (before !== undefined && valuesEqual(before, after)) return { ...planned, change: undefined };
   if (collectionId !== undefined && (await lookup.getCollection(collectionId)) === undefined)
-    throw refuse('collection_id', 'no such collection; it must be in the estate, or come before this record');
+    throw createFieldError(
+      'collection_id',
+      'no such collection; it must be in the estate, or come before this record',
+    );
   await schemas.newFaultsOf(principal.rateKey, {
     schema: record.document,
     former: record.document,

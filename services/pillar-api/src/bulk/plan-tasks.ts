@@ -1,14 +1,20 @@
-import { checkNextState, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
-import { refuse } from '../estate/refuse.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
-import { isUnchanged, type Of, type Planned, type Planning, shown } from './planned.ts';
+import { checkTaskTransition, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
+import { createFieldError } from '../estate/refuse.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { toIdentityBlockView, toStoredDelivery } from '../tasks/identity-block.ts';
+import {
+  type ImportRecord,
+  isUnchanged,
+  type PlannedRecord,
+  type PlanningContext,
+  toDiffValues,
+} from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema) */
 export async function planTemplate(
-  { principal, lookup, schemas }: Planning,
-  input: Of<'template'>,
-): Promise<Planned> {
+  { principal, lookup, schemas }: PlanningContext,
+  input: ImportRecord<'template'>,
+): Promise<PlannedRecord> {
   const { id, name, schema } = input;
   const existing = await lookup.getTemplate(id);
   const toView = (template: Pick<typeof input, 'name' | 'schema'>) => ({
@@ -19,7 +25,7 @@ export async function planTemplate(
     kind: 'template',
     key: id,
     stored: existing,
-    ...shown(existing && toView(existing), toView(input)),
+    ...toDiffValues(existing && toView(existing), toView(input)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   await schemas.check(principal.rateKey, schema);
@@ -32,20 +38,23 @@ export async function planTemplate(
  * forward.
  * @throws ColonnadeError unprocessable | conflict (invalid state transition)
  */
-export async function planTask({ lookup }: Planning, input: Of<'task'>): Promise<Planned> {
+export async function planTask(
+  { lookup }: PlanningContext,
+  input: ImportRecord<'task'>,
+): Promise<PlannedRecord> {
   const existing = await lookup.getTask(input.id);
   const copy = toTaskCopy(input, existing);
   const planned = {
     kind: 'task',
     key: input.id,
     stored: existing,
-    ...shown(existing && toTaskView(existing), toTaskView(copy)),
+    ...toDiffValues(existing && toTaskView(existing), toTaskView(copy)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   if (existing === undefined) {
     const isLive = !isEndState(copy.state);
     if (isLive && (await lookup.getTemplate(copy.templateId)) === undefined) {
-      throw refuse(
+      throw createFieldError(
         'tpl_id',
         'no such template; it must be in the estate, or come before this record in the file',
       );
@@ -53,24 +62,24 @@ export async function planTask({ lookup }: Planning, input: Of<'task'>): Promise
     return { ...planned, change: { kind: 'task.copy', record: copy } };
   }
   if (existing.delivery !== copy.delivery)
-    throw refuse('delivery', 'this field of a task cannot be changed by an import');
+    throw createFieldError('delivery', 'this field of a task cannot be changed by an import');
   const { state: _before, ended_at: _ended, ...before } = toTaskView(existing);
   for (const [field, value] of Object.entries(before)) {
     const newValue = toTaskView(copy)[field as keyof typeof before];
     if (JSON.stringify(newValue) !== JSON.stringify(value))
-      throw refuse(field, 'this field of a task cannot be changed by an import');
+      throw createFieldError(field, 'this field of a task cannot be changed by an import');
   }
   if (existing.state === copy.state)
-    throw refuse('ended_at', 'this field of a task cannot be changed by an import');
-  checkNextState(existing.state, copy.state);
+    throw createFieldError('ended_at', 'this field of a task cannot be changed by an import');
+  checkTaskTransition(existing.state, copy.state);
   const { id, state } = copy;
   return { ...planned, change: { kind: 'task.setState', id, expectTick: existing.tick, state } };
 }
 
-function toTaskCopy(input: Of<'task'>, existing: TaskRecord | undefined): TaskCopy {
+function toTaskCopy(input: ImportRecord<'task'>, existing: TaskRecord | undefined): TaskCopy {
   const { id, tpl_id: templateId, state, minions = [], collections = [] } = input;
   if (minions.length + collections.length === 0)
-    throw refuse('minions', 'a task needs a minion or a collection');
+    throw createFieldError('minions', 'a task needs a minion or a collection');
   const targets = minions.map((minion) => ({ master: minion.master, id: minion.minion_id }));
   assertNoDuplicates(
     'minions',
@@ -79,21 +88,23 @@ function toTaskCopy(input: Of<'task'>, existing: TaskRecord | undefined): TaskCo
   assertNoDuplicates('collections', collections);
   const endedMs = parseTime(input.ended_at);
   const hasEnded = isEndState(state);
-  if (endedMs !== undefined && !hasEnded) throw refuse('ended_at', `a task that is ${state} has not ended`);
+  if (endedMs !== undefined && !hasEnded)
+    throw createFieldError('ended_at', `a task that is ${state} has not ended`);
   return {
     id,
     templateId,
     state,
     minions: targets,
     collections,
-    ...storeDelivery(input.delivery),
+    ...toStoredDelivery(input.delivery),
     expiresAtMs: parseTime(input.expires_at),
     endedAtMs: hasEnded ? (endedMs ?? existing?.endedAtMs ?? Date.now()) : undefined,
   };
 }
 
 function assertNoDuplicates(field: string, entries: readonly string[]): void {
-  if (new Set(entries).size !== entries.length) throw refuse(field, 'the list contains a duplicate entry');
+  if (new Set(entries).size !== entries.length)
+    throw createFieldError(field, 'the list contains a duplicate entry');
 }
 
 function parseTime(text: string | null | undefined): number | undefined {
@@ -107,8 +118,8 @@ function toTaskView(task: TaskCopy) {
     state: task.state,
     minions: task.minions.map((minion) => ({ master: minion.master, minion_id: minion.id })),
     collections: [...task.collections],
-    ...viewIdentityBlock(task),
-    expires_at: task.expiresAtMs === undefined ? null : viewTime(task.expiresAtMs),
-    ended_at: task.endedAtMs === undefined ? null : viewTime(task.endedAtMs),
+    ...toIdentityBlockView(task),
+    expires_at: task.expiresAtMs === undefined ? null : toIsoTime(task.expiresAtMs),
+    ended_at: task.endedAtMs === undefined ? null : toIsoTime(task.endedAtMs),
   };
 }

@@ -14,18 +14,18 @@ import type { Principal } from '../auth/authenticate.ts';
 import type { RecordChange, StoredRecord } from '../estate/pipeline-types.ts';
 import type { OutlivedStore } from '../generated/outlived.ts';
 import { compareRecord } from '../pipeline/records.ts';
-import type { Schemas } from '../schemas/schemas.ts';
+import type { SchemaEngine } from '../schemas/schemas.ts';
 import type { OutlinePlan } from '../secrets/outlines/plan.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 
-export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
+export type ImportRecordKind = Exclude<BulkRecord['kind'], 'estate'>;
 
 /**
  * The plan for one record. `seal` is set for a secret that still needs encrypting, and `verify` for one that arrived
  * encrypted.
  */
-export type Planned = {
-  kind: Kind;
+export type PlannedRecord = {
+  kind: ImportRecordKind;
   /** The record's name in reports. */
   key: string;
   change: ImportChange | undefined;
@@ -51,29 +51,29 @@ export type Planned = {
 };
 
 /** A planned record and the line it starts on. */
-export type Step = { line: number; planned: Planned };
+export type ImportStep = { line: number; planned: PlannedRecord };
 
-export type Planning = {
+export type PlanningContext = {
   principal: Principal;
   store: Pick<EstateStore, 'findPillar'> & OutlivedStore;
-  lookup: Lookup;
+  lookup: ImportLookup;
   /** `Estate.checkRecord` for this caller. */
   check(record: RecordChange): Promise<void>;
-  schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   replaceSecrets: boolean;
 };
-export type Of<K extends Kind> = Extract<BulkRecord, { kind: K }>;
+export type ImportRecord<K extends ImportRecordKind> = Extract<BulkRecord, { kind: K }>;
 
-/** Returns the before and after of a record that changes. Until `sealPlanned` has run, `after` may hold plaintext. */
-export function recordOf({ change, stored }: Pick<Planned, 'change' | 'stored'>): RecordChange {
+/** Returns the before and after of a record that changes. Until `sealPlannedRecords` has run, `after` may hold plaintext. */
+export function toRecordChange({ change, stored }: Pick<PlannedRecord, 'change' | 'stored'>): RecordChange {
   const record = change && compareRecord(change, stored);
   if (record === undefined) throw new ColonnadeError('internal', 'the plan does not change this record');
   return record;
 }
 
 /** Converts the old and new states to values for the report's diff. */
-export function shown(before: object | undefined, after: object): { before?: Value; after: Value } {
+export function toDiffValues(before: object | undefined, after: object): { before?: Value; after: Value } {
   return { ...(before === undefined ? {} : { before: fromPlain(before) }), after: fromPlain(after) };
 }
 
@@ -81,7 +81,7 @@ export function isUnchanged({ before, after }: { before?: Value; after: Value })
   return before !== undefined && valuesEqual(before, after);
 }
 
-export function unknownMaster(): ColonnadeError {
+export function createUnknownMasterError(): ColonnadeError {
   return new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
 }
 
@@ -98,7 +98,7 @@ type Store = Pick<
 >;
 
 /** The estate as it will be after the changes planned so far, so that later records can refer to earlier ones. */
-export type Lookup = Store & {
+export type ImportLookup = Store & {
   note(change: ImportChange): void;
   /** Fetches the minions that are not cached yet, in a single query. */
   readMinions(
@@ -108,11 +108,17 @@ export type Lookup = Store & {
 };
 
 /** The tick of a record that is planned but not stored yet. */
-export const PLANNED = -1;
+export const PLANNED_TICK = -1;
 
-const PLACEHOLDER_METADATA = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: PLANNED };
+const PLACEHOLDER_METADATA = {
+  createdBy: '',
+  updatedBy: '',
+  createdAtMs: 0,
+  updatedAtMs: 0,
+  tick: PLANNED_TICK,
+};
 
-export function createLookup(store: Store): Lookup {
+export function createImportLookup(store: Store): ImportLookup {
   const masters = new Map<string, MasterRecord | undefined>();
   const minions = new Map<string, MinionRecord | undefined>();
   const collections = new Map<string, CollectionRecord | undefined>();
@@ -133,13 +139,14 @@ export function createLookup(store: Store): Lookup {
       for (const [key, minion] of await pick([...keys])) minions.set(key, minion);
     },
     note(change) {
-      if (change.kind === 'master.put') masters.set(change.record.id, { ...change.record, tick: PLANNED });
+      if (change.kind === 'master.put')
+        masters.set(change.record.id, { ...change.record, tick: PLANNED_TICK });
       if (change.kind === 'minion.put') {
         const { master, id } = change.record;
-        minions.set(`${master}/${id}`, { ...change.record, tick: PLANNED });
+        minions.set(`${master}/${id}`, { ...change.record, tick: PLANNED_TICK });
       }
       if (change.kind === 'collection.put')
-        collections.set(change.record.id, { ...change.record, tick: PLANNED });
+        collections.set(change.record.id, { ...change.record, tick: PLANNED_TICK });
       // Schemas are large, and no later record needs them.
       if (change.kind === 'template.put')
         templates.set(change.record.id, { ...change.record, schema: true, ...PLACEHOLDER_METADATA });

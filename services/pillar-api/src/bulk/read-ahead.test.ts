@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { minionTarget, type ResolvedTarget, rootTarget, zBulkRecord } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { createLookup } from './planned.ts';
-import { readAhead } from './read-ahead.ts';
+import { createImportLookup } from './planned.ts';
+import { prefetchRecords } from './read-ahead.ts';
 
 const IDS = ['web-1', 'web-2', 'web-3'];
 
@@ -38,9 +38,9 @@ test('prefetched records need no further query, and other records are still foun
   const records = targets.map((target) =>
     zBulkRecord.parse({ kind: 'pillar', ...target, name: 'port', value: 'x' }),
   );
-  const lookup = createLookup(store);
+  const lookup = createImportLookup(store);
 
-  const prefetched = await readAhead(store, lookup, records, 'ann');
+  const prefetched = await prefetchRecords(store, lookup, records, 'ann');
   const findPid = async ({ tgtType, tgtId, pillarenv }: ResolvedTarget, name: string) =>
     (await prefetched.findPillar(tgtType, tgtId, name, pillarenv))?.pid;
   assert.equal(await findPid(minionTarget('web-1', 'm1'), 'port'), 'web-1-port');
@@ -57,10 +57,10 @@ test('prefetched records need no further query, and other records are still foun
 test('remembers a minion that was planned in an earlier group', async () => {
   await using dir = await tempDir('read-ahead');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
-  const lookup = createLookup(store);
+  const lookup = createImportLookup(store);
   const record = { master: 'm1', id: 'new', collections: [], registeredBy: 'ann' };
   lookup.note({ kind: 'minion.put', expect: 'absent', record });
   const pillar = { kind: 'pillar', tgt_type: 'minion', master: 'm1', minion_id: 'new' };
-  await readAhead(store, lookup, [zBulkRecord.parse({ ...pillar, name: 'port', value: 'x' })], 'ann');
+  await prefetchRecords(store, lookup, [zBulkRecord.parse({ ...pillar, name: 'port', value: 'x' })], 'ann');
   assert.equal((await lookup.getMinion('m1', 'new'))?.id, 'new');
 });

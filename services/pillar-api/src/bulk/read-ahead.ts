@@ -1,7 +1,7 @@
 import { type BulkRecord, ColonnadeError, minionEnv } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { resolveTarget } from '../estate/target.ts';
-import type { Lookup, Of } from './planned.ts';
+import type { ImportLookup, ImportRecord } from './planned.ts';
 
 type Store = Pick<EstateStore, 'findPillar' | 'pickPillars' | 'pickMinions'>;
 
@@ -12,9 +12,9 @@ type Store = Pick<EstateStore, 'findPillar' | 'pickPillars' | 'pickMinions'>;
  * @returns a store that serves the prefetched pillars from memory and queries for any others
  * @throws ColonnadeError `unavailable`
  */
-export async function readAhead(
+export async function prefetchRecords(
   store: Store,
-  lookup: Lookup,
+  lookup: ImportLookup,
   records: readonly BulkRecord[],
   user: string,
 ): Promise<Pick<EstateStore, 'findPillar'>> {
@@ -49,7 +49,11 @@ function getRecordMinion(record: BulkRecord): { master: string; id: string } | u
  * Returns a pillar record's scope, or undefined if its target is invalid or has not been created yet. The planner tells
  * those cases apart later.
  */
-async function findScope(lookup: Lookup, record: Of<'pillar'>, user: string): Promise<string | undefined> {
+async function findScope(
+  lookup: ImportLookup,
+  record: ImportRecord<'pillar'>,
+  user: string,
+): Promise<string | undefined> {
   const minion = getRecordMinion(record);
   if (minion !== undefined) return minionEnv(minion.id, minion.master);
   try {

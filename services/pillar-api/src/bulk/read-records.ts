@@ -5,32 +5,32 @@ import {
   type BulkRecord,
   ColonnadeError,
   decodeTree,
+  formatQuantity,
   LIMITS,
-  quantity,
 } from '@colonnade/contracts';
 import {
   asJson,
   asOutlineYaml,
-  entriesOf,
   isMapping,
   isUtf16,
-  type Omission,
-  objectOf,
+  orderedEntries,
+  type ParsedInput,
+  parseUserInput,
   type Respelling,
-  readTyped,
-  type Typed,
+  toOrderedObject,
   type Value,
   ValueError,
+  type YamlOmission,
 } from '@colonnade/value';
-import { plainOf, showPath } from '@colonnade/value/outline';
+import { describeFieldPath, outlineToValue } from '@colonnade/value/outline';
 import type { z } from 'zod';
 
 /** The reader's findings for one record. Line numbers refer to the whole file. */
-export type Findings = Partial<Pick<Typed, 'respellings' | 'omissions'>>;
+export type ReadFindings = Partial<Pick<ParsedInput, 'respellings' | 'omissions'>>;
 
 /** A record or its error. `line` is the 1-based line it starts on. */
-export type ReadRecord<R = BulkRecord> = { line: number } & (
-  | ({ record: R } & Findings)
+export type RecordReadResult<R = BulkRecord> = { line: number } & (
+  | ({ record: R } & ReadFindings)
   | { fault: ColonnadeError }
 );
 
@@ -46,7 +46,7 @@ export async function* readRecords<R>(
   stream: AsyncIterable<Uint8Array>,
   format: BulkFormat,
   schema: z.ZodType<R>,
-): AsyncGenerator<ReadRecord<R>> {
+): AsyncGenerator<RecordReadResult<R>> {
   for await (const group of readRecordGroups(stream, format, schema)) yield* group;
 }
 
@@ -55,8 +55,8 @@ export async function* readRecordGroups<R>(
   stream: AsyncIterable<Uint8Array>,
   format: BulkFormat,
   schema: z.ZodType<R>,
-): AsyncGenerator<ReadRecord<R>[]> {
-  const group: ReadRecord<R>[] = [];
+): AsyncGenerator<RecordReadResult<R>[]> {
+  const group: RecordReadResult<R>[] = [];
   let lastYieldMs = performance.now();
   let count = 0;
   let chars = 0;
@@ -146,11 +146,11 @@ function* parseRecords<R>(
   line: number,
   format: BulkFormat,
   schema: z.ZodType<R>,
-): Generator<ReadRecord<R>> {
-  let typed: Typed;
+): Generator<RecordReadResult<R>> {
+  let typed: ParsedInput;
   try {
     const limits = { maxDepth: LIMITS.messageDepth, maxBytes: LIMITS.importRecordBytes };
-    typed = readTyped(text, format === 'yaml' ? asOutlineYaml : asJson, limits);
+    typed = parseUserInput(text, format === 'yaml' ? asOutlineYaml : asJson, limits);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
     const reason = error.message.replace(/ \(line \d+, column \d+\)$/u, '');
@@ -166,12 +166,12 @@ function* parseRecords<R>(
   if (tree === null && format === 'yaml') return;
   const isList = Array.isArray(tree);
   // Respellings in JSON have no path, so they all go to the first record on the line.
-  const groupByRecord = <T extends Omission | Respelling>(findings: readonly T[]) =>
+  const groupByRecord = <T extends YamlOmission | Respelling>(findings: readonly T[]) =>
     Map.groupBy(
       findings.map((finding) => ({ ...finding, line: line + finding.line - 1 })),
       ({ path }) => (isList ? (path?.[0] ?? 0) : 0),
     );
-  const getField = ({ path }: Omission | Respelling) => path?.[isList ? 1 : 0];
+  const getField = ({ path }: YamlOmission | Respelling) => path?.[isList ? 1 : 0];
   const respelled = groupByRecord(
     typed.respellings.filter((respelling) => getField(respelling) !== 'is_secret'),
   );
@@ -194,18 +194,23 @@ function* parseRecords<R>(
  */
 function fromYaml(record: Value): Value {
   if (!isMapping(record)) return record;
-  return objectOf(
-    entriesOf(record).map(([field, rawValue]) => {
-      const value = field === 'outline' ? rawValue : plainOf(rawValue);
+  return toOrderedObject(
+    orderedEntries(record).map(([field, rawValue]) => {
+      const value = field === 'outline' ? rawValue : outlineToValue(rawValue);
       if (value !== undefined) return [field, value];
       const reason = 'contains a tag, a numeric key or an integer outside the signed 64-bit range';
       const hint = field === 'value' ? ': quote it, or write `outline` in place of `value`' : ': quote it';
-      throw new ColonnadeError('unprocessable', `${showPath([field])}: ${reason}${hint}`);
+      throw new ColonnadeError('unprocessable', `${describeFieldPath([field])}: ${reason}${hint}`);
     }),
   );
 }
 
-function decodeRecord<R>(tree: Value, line: number, format: BulkFormat, schema: z.ZodType<R>): ReadRecord<R> {
+function decodeRecord<R>(
+  tree: Value,
+  line: number,
+  format: BulkFormat,
+  schema: z.ZodType<R>,
+): RecordReadResult<R> {
   try {
     return { line, record: decodeTree(schema, format === 'yaml' ? fromYaml(tree) : tree) };
   } catch (error) {
@@ -229,7 +234,7 @@ function createTooLargeError(reason: string): ColonnadeError {
 type ExportMarker = Extract<BulkRecord, { kind: 'estate' }>;
 
 /** Starting with this version, an export ends with its record count. */
-export const MARKED_VERSION = 2;
+export const END_MARKER_VERSION = 2;
 
 /** Detects an export that was truncated between two records, which would otherwise look complete. */
 export type TruncationCheck = {
@@ -263,7 +268,7 @@ export function createTruncationCheck(): TruncationCheck {
       records += 1;
     },
     mark({ version, records: declaredCount }) {
-      if (version < MARKED_VERSION) {
+      if (version < END_MARKER_VERSION) {
         if (state === 'open')
           throw createTruncationError('an export begins before the previous export has ended');
         return;
@@ -279,13 +284,13 @@ export function createTruncationCheck(): TruncationCheck {
       state = 'closed';
       if (declaredCount === records) return;
       throw createTruncationError(
-        `the export had ${quantity(declaredCount, 'record')}, but the file has ${records}`,
+        `the export had ${formatQuantity(declaredCount, 'record')}, but the file has ${records}`,
       );
     },
     end() {
       if (state !== 'open') return;
       throw createTruncationError(
-        `the export is truncated: the file ends after ${quantity(records, 'record')}, without an end marker`,
+        `the export is truncated: the file ends after ${formatQuantity(records, 'record')}, without an end marker`,
       );
     },
   };

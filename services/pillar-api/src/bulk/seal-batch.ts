@@ -1,13 +1,13 @@
-import { type Call, joinOutline, LIMITS, readOutline, sealedPart } from '@colonnade/contracts';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { type CallContext, getSealedPart, joinOutline, LIMITS, readOutline } from '@colonnade/contracts';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { newValueOf } from '../effects/mutated.ts';
+import { getNewValue } from '../effects/mutated.ts';
 import type { Kms } from '../kms/kms.ts';
 import { checkStoredSize } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
-import { asValueFault } from '../secrets/seal.ts';
-import { atLine } from './plan.ts';
-import type { Planned, Step } from './planned.ts';
+import { toInvalidValueError } from '../secrets/seal.ts';
+import { withLineNumber } from './plan.ts';
+import type { ImportStep, PlannedRecord } from './planned.ts';
 
 /** The maximum plaintext per KMS request, in bytes. Encryption adds a third, and each item's context adds more. */
 const BATCH_BYTES = LIMITS.kmsBatchBytes / 3;
@@ -19,11 +19,11 @@ const KMS_CONCURRENCY = 16;
  * encrypted must decrypt in the context of its own pillar.
  * @throws ColonnadeError value_invalid, with the line number | kms_unavailable | key_not_configured …
  */
-export async function sealPlanned(
+export async function sealPlannedRecords(
   kms: Kms,
   principal: Principal,
-  steps: readonly Step[],
-  newCall: () => Call,
+  steps: readonly ImportStep[],
+  newCall: () => CallContext,
 ): Promise<void> {
   const records = steps.map(({ planned }) => planned);
   for (const batch of splitIntoBatches(records.filter(({ seal }) => seal !== undefined))) {
@@ -50,7 +50,7 @@ export async function sealPlanned(
   }
 }
 
-async function sealOutline(kms: Kms, { line, planned }: Step, call: Call): Promise<void> {
+async function sealOutline(kms: Kms, { line, planned }: ImportStep, call: CallContext): Promise<void> {
   if (planned.fields === undefined) return;
   const { context, stored, plan, hidden } = planned.fields;
   try {
@@ -58,32 +58,37 @@ async function sealOutline(kms: Kms, { line, planned }: Step, call: Call): Promi
     const { generated = false, sealed = [] } = readOutline(stored ?? null) ?? {};
     // An exported `$enc` must have the fields that its outline names.
     if (planned.verify !== undefined && sealed.length > 0) {
-      const keep = { enc: sealedPart(stored ?? null), ids: sealed.map(({ id }) => id) };
+      const keep = { enc: getSealedPart(stored ?? null), ids: sealed.map(({ id }) => id) };
       await kms.changeFields([{ context, keep, set: [], generate: [] }], call);
     }
     const value = joinOutline(enc, { value: outline, hidden, generated });
     checkStoredSize(value);
     setValue(planned, value);
   } catch (error) {
-    throw atLine(line, error);
+    throw withLineNumber(line, error);
   }
 }
 
-async function verify(kms: Kms, principal: Principal, { line, planned }: Step, call: Call): Promise<void> {
+async function verify(
+  kms: Kms,
+  principal: Principal,
+  { line, planned }: ImportStep,
+  call: CallContext,
+): Promise<void> {
   const { verify: context, change } = planned;
   if (context === undefined) return;
   try {
     await kms.verify(principal, context, getChangeValue(change), call);
   } catch (error) {
-    throw atLine(line, asValueFault(error));
+    throw withLineNumber(line, toInvalidValueError(error));
   }
 }
 
-function* splitIntoBatches(records: readonly Planned[]): Generator<Planned[]> {
-  let batch: Planned[] = [];
+function* splitIntoBatches(records: readonly PlannedRecord[]): Generator<PlannedRecord[]> {
+  let batch: PlannedRecord[] = [];
   let bytes = 0;
   for (const planned of records) {
-    const size = canonicalBytes(getChangeValue(planned.change)).length;
+    const size = toCanonicalBytes(getChangeValue(planned.change)).length;
     if (batch.length > 0 && (bytes + size > BATCH_BYTES || batch.length === LIMITS.kmsBatchItems)) {
       yield batch;
       batch = [];
@@ -95,11 +100,11 @@ function* splitIntoBatches(records: readonly Planned[]): Generator<Planned[]> {
   if (batch.length > 0) yield batch;
 }
 
-function getChangeValue(change: Planned['change']): Value {
-  return change === undefined ? null : newValueOf(change);
+function getChangeValue(change: PlannedRecord['change']): Value {
+  return change === undefined ? null : getNewValue(change);
 }
 
-function setValue(planned: Planned, value: Value): void {
+function setValue(planned: PlannedRecord, value: Value): void {
   const { change } = planned;
   if (change?.kind === 'pillar.create' || change?.kind === 'pillar.restore') change.record.value = value;
   else if (change?.kind === 'pillar.update' || change?.kind === 'pillar.move') change.value = value;

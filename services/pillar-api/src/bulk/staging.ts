@@ -1,29 +1,34 @@
-import type { Changed } from '@colonnade/audit';
-import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import type { ChangedObject } from '@colonnade/audit';
+import { type CallContext, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { auditOf } from '../estate/audit-changes.ts';
+import { toAuditChange } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Offered, Outcome, RecordChange } from '../estate/pipeline-types.ts';
+import type {
+  ChangeOutcome,
+  ChangeRequest,
+  ProposableWrite,
+  RecordChange,
+} from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
 import { createImportEvents } from './import-events.ts';
-import { createOffer } from './offer.ts';
-import { type Planned, recordOf, type Step } from './planned.ts';
-import { sealPlanned } from './seal-batch.ts';
+import { createProposalCollector } from './offer.ts';
+import { type ImportStep, type PlannedRecord, toRecordChange } from './planned.ts';
+import { sealPlannedRecords } from './seal-batch.ts';
 
 const MIB = 1024 * 1024;
 /** Stage the buffered changes once they reach this many bytes. */
 const STAGE_BYTES = 2 * MIB;
 
-type Deps = { estate: Estate; kms: Kms; newCall: () => Call };
+type Deps = { estate: Estate; kms: Kms; newCall: () => CallContext };
 
 /** Stages planned records, with their events and audit records. */
-export function createStaging({ estate, kms, newCall }: Deps, principal: Principal) {
+export function createImportStaging({ estate, kms, newCall }: Deps, principal: Principal) {
   const stage = estate.openStage();
   const events = createImportEvents(stage.id);
-  const audited: Changed[] = [];
-  const collector = createOffer(stage.id);
+  const audited: ChangedObject[] = [];
+  const collector = createProposalCollector(stage.id);
   return {
     drop: stage.drop,
     /** Stages changes that have no event or audit record of their own. */
@@ -32,10 +37,10 @@ export function createStaging({ estate, kms, newCall }: Deps, principal: Princip
       collector.addQuiet(changes);
     },
     /** Encrypts and stages one batch from `forEachBatch`. */
-    async add(steps: readonly Step[]): Promise<void> {
+    async add(steps: readonly ImportStep[]): Promise<void> {
       const changedSteps = steps.filter(({ planned }) => planned.change !== undefined);
-      await sealPlanned(kms, principal, changedSteps, newCall);
-      const changed = changedSteps.map(({ planned }) => ({ planned, record: recordOf(planned) }));
+      await sealPlannedRecords(kms, principal, changedSteps, newCall);
+      const changed = changedSteps.map(({ planned }) => ({ planned, record: toRecordChange(planned) }));
       await stage.add(
         changed.map(({ planned }) => planned.change as ImportChange),
         changed.map(({ record }) => record),
@@ -52,9 +57,9 @@ export function createStaging({ estate, kms, newCall }: Deps, principal: Princip
      * @throws the same errors as `Estate.submit`
      */
     async submit(
-      change: Change,
-      previewed: Outcome,
-      files?: Pick<Offered, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames'>,
+      change: ChangeRequest,
+      previewed: ChangeOutcome,
+      files?: Pick<ProposableWrite, 'repository' | 'commit' | 'planned' | 'fileSecrets' | 'renames'>,
     ): Promise<number | undefined> {
       if (stage.count() === 0) return undefined;
       for (const record of previewed.ruled.records) audited.push(toAuditedChange(record));
@@ -70,10 +75,13 @@ export function createStaging({ estate, kms, newCall }: Deps, principal: Princip
 }
 
 /** An apply has always audited a restore as an update. */
-function toAuditedChange(record: RecordChange): Changed {
+function toAuditedChange(record: RecordChange): ChangedObject {
   const isRestored = record.kind === 'pillar' && record.isRestored;
   // Clone the strings, because a substring would keep the whole record and its value in memory.
-  return structuredClone({ ...(auditOf(record) as Changed), ...(isRestored && { verb: 'update' }) });
+  return structuredClone({
+    ...(toAuditChange(record) as ChangedObject),
+    ...(isRestored && { verb: 'update' }),
+  });
 }
 
 /**
@@ -81,11 +89,11 @@ function toAuditedChange(record: RecordChange): Changed {
  * @throws ColonnadeError `too_large` at the first step beyond `maxMib`
  */
 export async function forEachBatch(
-  steps: AsyncIterable<Step> | Iterable<Step>,
+  steps: AsyncIterable<ImportStep> | Iterable<ImportStep>,
   maxMib: number | undefined,
-  onBatch: (steps: Step[]) => Promise<void>,
+  onBatch: (steps: ImportStep[]) => Promise<void>,
 ): Promise<void> {
-  let batch: Step[] = [];
+  let batch: ImportStep[] = [];
   let bytes = 0;
   let total = 0;
   for await (const step of steps) {
@@ -103,9 +111,9 @@ export async function forEachBatch(
 }
 
 /** Estimates how many bytes a record adds to the transaction. */
-function estimateBytes(planned: Planned): number {
+function estimateBytes(planned: PlannedRecord): number {
   if (planned.change === undefined) return 0;
-  return LIMITS.importChangeBytes + canonicalBytes(getLargeContent(recordOf(planned))).length;
+  return LIMITS.importChangeBytes + toCanonicalBytes(getLargeContent(toRecordChange(planned))).length;
 }
 
 /** The part of a record that can be large. */

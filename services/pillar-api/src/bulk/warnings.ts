@@ -1,62 +1,62 @@
 import {
   type BulkRecord,
-  type Call,
+  type CallContext,
+  getMergeOptionsWarnings,
+  getRuleWarnings,
   type ImportReport,
-  warnAboutMergeOptions,
-  warnAboutRule,
 } from '@colonnade/contracts';
 import {
-  canonicalText,
   describeOmission,
   describeRespelling,
-  nameType,
-  type Omission,
+  describeValueType,
+  getNameWarning,
+  stringifyCanonical,
   type Value,
   type ValueObject,
-  warnAboutName,
+  type YamlOmission,
 } from '@colonnade/value';
-import { tagOf } from '@colonnade/value/outline';
+import { getMarkerTag } from '@colonnade/value/outline';
 import type { Kms } from '../kms/kms.ts';
-import { findTypes } from '../secrets/types.ts';
-import type { Step } from './planned.ts';
-import type { Findings } from './read-records.ts';
+import { fetchSecretTypes } from '../secrets/types.ts';
+import type { ImportStep } from './planned.ts';
+import type { ReadFindings } from './read-records.ts';
 
-export type Warning = ImportReport['warnings'][number] & { isOfSecret: boolean };
+export type ImportWarning = ImportReport['warnings'][number] & { isOfSecret: boolean };
 
 /**
  * Warns about parts of a record that may not be stored as intended. The report goes into the audit log, so warnings
  * never quote a value.
  */
-export function warningsOf(
+export function findRecordWarnings(
   line: number,
   record: BulkRecord,
-  { respellings = [], omissions = [] }: Findings,
-): Warning[] {
+  { respellings = [], omissions = [] }: ReadFindings,
+): ImportWarning[] {
   const isAboutSecret = record.kind === 'pillar' && record.is_secret === true;
   const respellingWarnings = respellings.map((respelling) => ({
     line: respelling.line,
     detail: describeRespelling(respelling, isAboutSecret || 'perhaps'),
     isOfSecret: isAboutSecret,
   }));
-  const ruleWarnings = record.kind === 'collection' && record.rule ? warnAboutRule(record.rule) : [];
+  const ruleWarnings = record.kind === 'collection' && record.rule ? getRuleWarnings(record.rule) : [];
   if (record.kind !== 'pillar')
     return [
       ...ruleWarnings.map((detail) => ({ line, detail, isOfSecret: isAboutSecret })),
       ...respellingWarnings,
     ];
   const isEmpty = isAboutSecret && (record.value === null || record.value === '');
-  const isInSecret = ({ path = [] }: Omission) => {
+  const isInSecret = ({ path = [] }: YamlOmission) => {
     if (record.outline === undefined) return isAboutSecret;
     const field = path
       .slice(path.indexOf('outline') + 1)
       .reduce<Value | undefined>((node, step) => (node as ValueObject | null)?.[step], record.outline);
-    return tagOf(field) === '!secret';
+    return getMarkerTag(field) === '!secret';
   };
   const details = [
-    warnAboutName(record.name),
+    getNameWarning(record.name),
     isEmpty ? 'the secret is empty' : undefined,
     warnAboutQuotedTag(record.outline),
-    ...warnAboutMergeOptions({ name: record.name, value: record.value ?? record.outline ?? null }),
+    ...getMergeOptionsWarnings({ name: record.name, value: record.value ?? record.outline ?? null }),
   ];
   return [
     ...details.flatMap((detail) =>
@@ -76,27 +76,27 @@ export function warningsOf(
  * text.
  */
 function warnAboutQuotedTag(outline: Value = null): string | undefined {
-  if (!canonicalText(outline).includes('{"!!secret":')) return undefined;
+  if (!stringifyCanonical(outline).includes('{"!!secret":')) return undefined;
   return 'a quoted "!secret" is an ordinary key in YAML, so its value is not encrypted; write the tag !secret, or send JSON';
 }
 
 /** Warns about each secret whose new value has a different type. */
 export async function findTypeChanges(
   kms: Pick<Kms, 'types'>,
-  steps: readonly Step[],
-  call: Call,
-): Promise<Warning[]> {
+  steps: readonly ImportStep[],
+  call: CallContext,
+): Promise<ImportWarning[]> {
   const replaced = steps.flatMap(({ line, planned: { replaces } }) =>
     replaces === undefined ? [] : [{ line, ...replaces }],
   );
-  const before = await findTypes(kms, replaced, call);
+  const before = await fetchSecretTypes(kms, replaced, call);
   return replaced.flatMap(({ line, newType }, i) => {
     const oldType = before[i];
     if (oldType === undefined || oldType === newType) return [];
     return [
       {
         line,
-        detail: `the secret will change from ${nameType(oldType)} to ${nameType(newType)}`,
+        detail: `the secret will change from ${describeValueType(oldType)} to ${describeValueType(newType)}`,
         isOfSecret: true,
       },
     ];

@@ -1,10 +1,10 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { TokenDraft } from '../auth/api-token.ts';
-import { type ConsoleCookie, consoleCookieOf } from '../auth/console-cookie.ts';
-import { tokenOf } from '../auth/workload.ts';
-import { callerOf } from '../http/app.ts';
-import { type SignInParts, tradeToken } from '../identity/sign-ins.ts';
+import { type ConsoleCookie, readConsoleCookie } from '../auth/console-cookie.ts';
+import { extractToken } from '../auth/workload.ts';
+import { requireCaller } from '../http/app.ts';
+import { type SignInDeps, tradeToken } from '../identity/sign-ins.ts';
 
 const PATH = '/console/cookie';
 
@@ -12,9 +12,13 @@ const PATH = '/console/cookie';
  * Registers the routes that manage the console's sign-in cookie, which the console's script cannot read or change
  * itself.
  */
-export function serveCookie(app: FastifyInstance, deps: SignInParts, publicUrl: string | undefined): void {
+export function registerCookieRoutes(
+  app: FastifyInstance,
+  deps: SignInDeps,
+  publicUrl: string | undefined,
+): void {
   const requireCookie = (request: FastifyRequest): ConsoleCookie => {
-    const cookie = consoleCookieOf(request, publicUrl);
+    const cookie = readConsoleCookie(request, publicUrl);
     if (cookie !== undefined) return cookie;
     throw new ColonnadeError(
       'bad_request',
@@ -30,11 +34,11 @@ export function serveCookie(app: FastifyInstance, deps: SignInParts, publicUrl: 
   app.get(PATH, anonymousRoute, async (request) => ({ present: requireCookie(request).token !== undefined }));
   app.post(PATH, signedInRoute, async (request, reply) => {
     const cookie = requireCookie(request);
-    const { principal, call } = callerOf(request);
+    const { principal, call } = requireCaller(request);
     const { token, record } =
       principal.signIn === undefined
         ? await tradeToken(deps, principal, call)
-        : { token: tokenOf(request.headers), record: principal.signIn };
+        : { token: extractToken(request.headers), record: principal.signIn };
     return reply
       .code(204)
       .header('set-cookie', cookie.write(token, getRemainingSeconds(record)))

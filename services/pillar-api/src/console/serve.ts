@@ -2,10 +2,10 @@ import { hash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { loadConsole } from '@colonnade/console';
 import { ColonnadeError } from '@colonnade/contracts';
-import { shareRun } from '@colonnade/service-kit';
+import { coalesceCalls } from '@colonnade/service-kit';
 import type { FastifyInstance } from 'fastify';
 import { PAGE_HEADERS } from '../openapi/serve.ts';
-import { redeemCode, type SignInFiles } from './sign-in.ts';
+import { redeemConsoleCode, type SignInFiles } from './sign-in.ts';
 
 const HEADERS = {
   ...PAGE_HEADERS,
@@ -20,7 +20,7 @@ const HEADERS = {
  */
 export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): void {
   const anonymousRoute = { config: { permission: 'anonymous', scope: 'none' } } as const;
-  const build = shareRun(prepareFiles);
+  const build = coalesceCalls(prepareFiles);
   let files: Awaited<ReturnType<typeof build>> | undefined;
   app.get('/console', anonymousRoute, (_request, reply) => reply.redirect('console/'));
   app.get<{ Params: { name: string } }>(
@@ -39,7 +39,7 @@ export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): vo
   if (signInFiles.consoleCodeFile === undefined) return;
   const auditedRoute = { config: { ...anonymousRoute.config, audit: { floor: true } } };
   app.post('/console/sign-in', auditedRoute, async (request) => ({
-    token: redeemCode(signInFiles, request),
+    token: redeemConsoleCode(signInFiles, request),
   }));
 }
 

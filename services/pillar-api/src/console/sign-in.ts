@@ -15,7 +15,7 @@ const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-real-ip'];
  * function is synchronous, so two requests cannot both use the code.
  * @throws ColonnadeError `unauthorized` if the code is wrong, used or expired, or the request comes from another host
  */
-export function redeemCode(
+export function redeemConsoleCode(
   { consoleCodeFile: file, bootstrapTokenFile }: SignInFiles,
   { headers, socket }: FastifyRequest,
 ): string {

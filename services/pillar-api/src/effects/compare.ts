@@ -3,85 +3,85 @@ import {
   AUTO_ENV,
   BASE_ENV,
   type CollectionTree,
-  isRunaway,
+  isCycleOrOverLimit,
   type LayeredKey,
-  type Resolution,
+  type OutlineResolution,
   resolveScopes,
 } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
-import { showPath } from '@colonnade/value/outline';
-import { follow, GRAINS, type Graph } from './graph.ts';
-import { type Convert, createMerger, type Merging, type Scope } from './merging.ts';
-import { EVERY_NAME, namesOf } from './mutated.ts';
-import { diffName, type Row } from './rows.ts';
+import { describeFieldPath } from '@colonnade/value/outline';
+import { findReachableNames, GRAINS_TARGET, type ReferenceGraph } from './graph.ts';
+import { createMerger, type LayerConverter, type PillarMerge, type ScopePillars } from './merging.ts';
+import { EVERY_NAME, listAffectedNames } from './mutated.ts';
+import { diffMergedPillar, type PillarDiffRow } from './rows.ts';
 
 // Compares the pillars that minions receive before and after a change, without reading the store.
 
-export type Both<T> = readonly [before: T, after: T];
+export type BeforeAfter<T> = readonly [before: T, after: T];
 
 /**
  * The state that all minions share, either before or after a change. `scopes` contains only the names that the
  * comparison needs, and a scope may be added to it until the first minion with that scope is compared.
  */
-export type Side = {
+export type ComparisonSide = {
   tree: CollectionTree;
   envs: ReadonlyMap<string, readonly string[]>;
-  scopes: ReadonlyMap<string, Scope>;
+  scopes: ReadonlyMap<string, ScopePillars>;
   schemas: ReadonlyMap<string, readonly SchemaDraft[]>;
 };
 
-export type Question = {
-  sides: Both<Side>;
+export type ComparerOptions = {
+  sides: BeforeAfter<ComparisonSide>;
   /** The names to compare. */
   names: ReadonlySet<string>;
-  graphs: readonly Graph[];
+  graphs: readonly ReferenceGraph[];
   /** The scopes whose pillars or schemas change. */
   changed: ReadonlySet<string>;
   /** Skips comparing values. */
   onlyBroken: boolean;
   /** Replaces each layer before it is merged. */
-  convert?: Convert | undefined;
+  convert?: LayerConverter | undefined;
   /** Produces rows that are unmasked and uncut, for hashing rather than display. */
   isExact?: boolean;
 };
 
 /** A merged value that must fit a schema. Minions with the same layers share the object. */
-export type Trial = {
+export type SchemaCheck = {
   /** `before` is undefined if the schema did not apply to these minions, or if their value had a broken reference. */
   schemas: readonly [before: SchemaDraft | undefined, after: SchemaDraft];
   /** A side is undefined if the minions do not receive this name. */
-  values: Both<Resolution | undefined>;
+  values: BeforeAfter<OutlineResolution | undefined>;
   hasMarkers: boolean;
 };
 
-export type Broken = { key: string; path: string; reason: string; isRunaway: boolean };
+export type BrokenReference = { key: string; path: string; reason: string; isRunaway: boolean };
 /** The changes to one name, for minions that ask for `auto`, or for `auto` plus `env`. */
-export type Outcome = {
+export type PillarComparison = {
   name: string;
   env: string | undefined;
   /** Whether a reference is broken after the change. The rows then show placeholders for what is missing. */
   fails: boolean;
-  rows: readonly Row[];
-  broken: readonly Broken[];
-  trials: readonly Trial[];
+  rows: readonly PillarDiffRow[];
+  broken: readonly BrokenReference[];
+  trials: readonly SchemaCheck[];
   more: boolean;
 };
-type OutcomesByName = ReadonlyMap<string, Outcome>;
+type OutcomesByName = ReadonlyMap<string, PillarComparison>;
 
 /** Minions whose scopes hold the same layers, in one environment. */
 type MinionGroup = {
   env: string | undefined;
-  scopes: Both<readonly Scope[]>;
+  scopes: BeforeAfter<readonly ScopePillars[]>;
   /** Keyed by pillar name. */
-  schemas: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
+  schemas: BeforeAfter<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
   /** The outcomes that its minions share, and the names in its scopes that depend on each minion's grains instead. */
   compared?: { outcomes: OutcomesByName; ofGrains: readonly string[] };
 };
 /** The groups that one minion belongs to, starting with the group for `auto`. */
-export type Groups = readonly MinionGroup[];
+export type MinionGroups = readonly MinionGroup[];
 
-export function createComparer({
+export function createPillarComparer({
   sides,
   names,
   graphs,
@@ -89,25 +89,28 @@ export function createComparer({
   onlyBroken,
   convert,
   isExact = false,
-}: Question) {
+}: ComparerOptions) {
   const merge = createMerger(convert);
-  const byMemberships = new Map<string, Groups>();
+  const byMemberships = new Map<string, MinionGroups>();
   const byScopes = new Map<string, MinionGroup>();
   const usesGrainsByName = new Map<string, boolean>();
   const usesGrains = (name: string) => {
     if (!usesGrainsByName.has(name))
-      usesGrainsByName.set(name, names.has(name) && follow(graphs, 'targets', [name]).has(GRAINS));
+      usesGrainsByName.set(
+        name,
+        names.has(name) && findReachableNames(graphs, 'targets', [name]).has(GRAINS_TARGET),
+      );
     return usesGrainsByName.get(name);
   };
   const hasLayers = (scope: string) =>
     sides.some(({ scopes, schemas }) => scopes.has(scope) || schemas.has(scope));
 
   function getGroup(
-    collections: Both<readonly string[]>,
+    collections: BeforeAfter<readonly string[]>,
     env: string | undefined,
     master?: string,
   ): MinionGroup {
-    const [before, after] = both(sides, ({ tree, envs }, i) => {
+    const [before, after] = mapBeforeAfter(sides, ({ tree, envs }, i) => {
       const minion = { master: '', id: '', collections: collections[i].filter((id) => tree.get(id)) };
       const masterEnvs = master === undefined ? undefined : (envs.get(master) ?? []);
       const requestedEnv = env === undefined ? AUTO_ENV : `${AUTO_ENV},${env}`;
@@ -116,10 +119,10 @@ export function createComparer({
     const key = JSON.stringify([env, before, after]);
     const group = byScopes.get(key) ?? {
       env,
-      scopes: both([before, after], (scopeNames, i) =>
+      scopes: mapBeforeAfter([before, after], (scopeNames, i) =>
         scopeNames.flatMap((scope) => sides[i].scopes.get(scope) ?? []),
       ),
-      schemas: both([before, after], (scopeNames, i) =>
+      schemas: mapBeforeAfter([before, after], (scopeNames, i) =>
         Map.groupBy(
           scopeNames.flatMap((scope) => sides[i].schemas.get(scope) ?? []),
           ({ name }) => name,
@@ -132,7 +135,7 @@ export function createComparer({
   }
 
   /** Whether a collection's branch adds a layer, before and after. Most add none to the names of a small change. */
-  const addsLayers = both(sides, ({ tree }) => {
+  const addsLayers = mapBeforeAfter(sides, ({ tree }) => {
     const cache = new Map<string, boolean>();
     return (id: string) => {
       if (!cache.has(id)) {
@@ -148,8 +151,8 @@ export function createComparer({
   });
 
   /** @param master undefined for a new minion, which asks only for `auto` */
-  function getGroups(memberships: Both<readonly string[]>, master?: string): Groups {
-    const collections = both(memberships, (ids, i) => ids.filter(addsLayers[i]));
+  function getGroups(memberships: BeforeAfter<readonly string[]>, master?: string): MinionGroups {
+    const collections = mapBeforeAfter(memberships, (ids, i) => ids.filter(addsLayers[i]));
     const key = `${master ?? ''} ${collections[0].join()};${collections[1].join()}`;
     let groups = byMemberships.get(key);
     if (groups === undefined) {
@@ -163,19 +166,22 @@ export function createComparer({
   function compareNames(
     { env, scopes, schemas }: MinionGroup,
     candidateNames: Iterable<string>,
-    grains?: Both<ValueObject>,
+    grains?: BeforeAfter<ValueObject>,
     includeHidden = false,
   ): OutcomesByName {
-    const startMerges = () => both(scopes, (side, i) => merge(side, grains?.[i]));
+    const startMerges = () => mapBeforeAfter(scopes, (side, i) => merge(side, grains?.[i]));
     let merges = startMerges();
-    const outcomes = new Map<string, Outcome>();
+    const outcomes = new Map<string, PillarComparison>();
     for (const name of candidateNames) {
       if (!names.has(name)) continue;
       // A minion's own pillars may fix the errors found so far. If a merge has hit the error limit, restart it so that
       // errors in other names are still found.
       if (merges.some((pillarMerge) => pillarMerge.hasGivenUp())) merges = startMerges();
       const hasReferences = graphs.some(({ targets }) => targets.has(name));
-      const nameSchemas = both(schemas, (byName) => (includeHidden ? undefined : byName.get(name)) ?? []);
+      const nameSchemas = mapBeforeAfter(
+        schemas,
+        (byName) => (includeHidden ? undefined : byName.get(name)) ?? [],
+      );
       if (!hasReferences && onlyBroken && nameSchemas[1].length === 0) continue;
       const hasNewSchema = nameSchemas[1].some((schema) => !nameSchemas[0].includes(schema));
       if (!hasReferences && !hasNewSchema && hasSameLayers(merges[0].find(name), merges[1].find(name)))
@@ -200,20 +206,20 @@ export function createComparer({
   /** Merges a name separately for this minion only if it depends on the minion's own pillars or grains. */
   function compareInGroup(
     group: MinionGroup,
-    ownScope: Both<Scope> | undefined,
-    grains: Both<ValueObject> | undefined,
-  ): Outcome[] {
+    ownScope: BeforeAfter<ScopePillars> | undefined,
+    grains: BeforeAfter<ValueObject> | undefined,
+  ): PillarComparison[] {
     group.compared ??= compareShared(group);
     const { outcomes } = group.compared;
     const grainDependentNames = grains !== undefined || group.isTouched ? group.compared.ofGrains : [];
     if (ownScope === undefined && grainDependentNames.length === 0) return [...outcomes.values()];
-    const ownNames = namesOf(ownScope?.flatMap((side) => [...side.values()]) ?? []);
+    const ownNames = listAffectedNames(ownScope?.flatMap((side) => [...side.values()]) ?? []);
     if (ownNames.includes(EVERY_NAME)) for (const name of collectNames(group)) ownNames.push(name);
-    const namesToRemerge = follow(graphs, 'referrers', ownNames);
+    const namesToRemerge = findReachableNames(graphs, 'referrers', ownNames);
     for (const name of grainDependentNames) namesToRemerge.add(name);
     const soloGroup = {
       ...group,
-      scopes: both(group.scopes, (shared, i) => (ownScope ? [...shared, ownScope[i]] : shared)),
+      scopes: mapBeforeAfter(group.scopes, (shared, i) => (ownScope ? [...shared, ownScope[i]] : shared)),
     };
     const shared = [...outcomes].flatMap(([name, outcome]) => (namesToRemerge.has(name) ? [] : outcome));
     return [...shared, ...compareNames(soloGroup, namesToRemerge, grains).values()];
@@ -222,14 +228,18 @@ export function createComparer({
   return {
     groupsOf: getGroups,
     /** Whether `compare` needs the grains of each minion. */
-    needsGrains: follow(graphs, 'targets', names).has(GRAINS),
+    needsGrains: findReachableNames(graphs, 'targets', names).has(GRAINS_TARGET),
     /**
      * Returns the changes for one minion. For other environments, it lists only the changes that `auto` doesn't have.
      */
-    compare(groups: Groups, ownScope?: Both<Scope>, grains?: Both<ValueObject>): Outcome[] {
+    compare(
+      groups: MinionGroups,
+      ownScope?: BeforeAfter<ScopePillars>,
+      grains?: BeforeAfter<ValueObject>,
+    ): PillarComparison[] {
       const [auto = [], ...others] = groups.map((group) => compareInGroup(group, ownScope, grains));
       if (others.length === 0) return auto;
-      const collectKeys = (outcomes: readonly Outcome[]) =>
+      const collectKeys = (outcomes: readonly PillarComparison[]) =>
         new Set(outcomes.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
       // A row that `auto` withholds doesn't stand for one that another environment delivers.
       const [allKeys, deliveredKeys] = [collectKeys(auto), collectKeys(auto.filter(({ fails }) => !fails))];
@@ -243,7 +253,7 @@ export function createComparer({
      * Finds new cycles and exceeded limits for a hypothetical minion, including in hidden pillars. No minion could ever
      * receive these values.
      */
-    findRunaways(collections: readonly string[], env?: string): Outcome[] {
+    findRunaways(collections: readonly string[], env?: string): PillarComparison[] {
       const group = getGroup([collections, collections], env);
       const outcomes = [...compareNames(group, collectNames(group), undefined, true).values()];
       return outcomes.map((outcome) => ({
@@ -256,29 +266,29 @@ export function createComparer({
 
 function compareName(
   name: string,
-  merges: Both<Merging>,
-  schemas: Both<readonly SchemaDraft[]>,
+  merges: BeforeAfter<PillarMerge>,
+  schemas: BeforeAfter<readonly SchemaDraft[]>,
   {
     onlyBroken,
     evenHidden: includeHidden,
     isExact,
   }: Record<'onlyBroken' | 'evenHidden' | 'isExact', boolean>,
-): Omit<Outcome, 'env'> {
-  const [before, after] = both(merges, (merge) => merge.resolve(name, includeHidden));
-  const alreadyBroken = new Set(before.faults.map(({ path }) => showPath(path, name)));
+): Omit<PillarComparison, 'env'> {
+  const [before, after] = mapBeforeAfter(merges, (merge) => merge.resolve(name, includeHidden));
+  const alreadyBroken = new Set(before.faults.map(({ path }) => describeFieldPath(path, name)));
   // If the earlier merge hit the error limit, we can't tell which errors are new, and it already fails anyway.
   const broken = (merges[0].hasGivenUp() ? [] : after.faults).flatMap((problem) => {
-    const path = showPath(problem.path, name);
+    const path = describeFieldPath(problem.path, name);
     const { reason } = problem;
     return alreadyBroken.has(path)
       ? []
-      : { key: `${path}\0${reason}`, path, reason, isRunaway: isRunaway(problem) };
+      : { key: `${path}\0${reason}`, path, reason, isRunaway: isCycleOrOverLimit(problem) };
   });
   const fails = after.faults.length > 0 || merges[1].hasGivenUp();
   // A value with a broken reference was never delivered or validated, so all of its schema violations count as new.
   const previousSchemas = before.faults.length > 0 ? [] : schemas[0];
   const schemaChecks = (fails ? [] : schemas[1]).map(
-    (schema): Trial => ({
+    (schema): SchemaCheck => ({
       schemas: [previousSchemas.find(({ id }) => id === schema.id), schema],
       values: [before.value, after.value],
       hasMarkers: merges.some((merge) => merge.find(name)?.layers.some(({ isSecret }) => isSecret)),
@@ -287,9 +297,9 @@ function compareName(
   const result = { name, fails, broken, trials: schemaChecks };
   // Stored approvals cover a failing name only by its broken references.
   if (onlyBroken || (fails && isExact)) return { ...result, rows: [], more: false };
-  if (!fails) return { ...result, ...diffName(name, before.value, after.value, isExact) };
+  if (!fails) return { ...result, ...diffMergedPillar(name, before.value, after.value, isExact) };
   // Show a failing name too, because the minion gets it without another review once the missing grain arrives.
-  const { rows, more } = diffName(name, ...both(merges, (merge) => merge.suppose(name)));
+  const { rows, more } = diffMergedPillar(name, ...mapBeforeAfter(merges, (merge) => merge.suppose(name)));
   const paths = new Set(broken.map(({ path }) => path));
   return {
     ...result,
@@ -311,6 +321,9 @@ function collectNames({ scopes, schemas }: MinionGroup): Set<string> {
   return new Set([...scopes.flat(), schemas[1]].flatMap((scope) => [...scope.keys()]));
 }
 
-export function both<T, U>([before, after]: Both<T>, map: (item: T, side: 0 | 1) => U): Both<U> {
+export function mapBeforeAfter<T, U>(
+  [before, after]: BeforeAfter<T>,
+  map: (item: T, side: 0 | 1) => U,
+): BeforeAfter<U> {
   return [map(before, 0), map(after, 1)];
 }

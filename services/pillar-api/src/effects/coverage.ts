@@ -2,15 +2,15 @@
 import type { Coverage, Effects, MergeWarning, PlanOutcome } from '@colonnade/contracts';
 import type { PickReads } from '@colonnade/estate-store';
 import type { CollectionTree } from '@colonnade/merge';
-import { orderedText } from '@colonnade/value';
-import { keyOf } from '../minions/reach.ts';
-import type { Reach } from './members.ts';
-import type { Minion } from './mutated.ts';
-import type { EstateChange } from './read-change.ts';
+import { stringifyOrdered } from '@colonnade/value';
+import { formatMinionKey } from '../minions/reach.ts';
+import type { ChangeReach } from './members.ts';
+import type { MinionMemberships } from './mutated.ts';
+import type { EstateDiff } from './read-change.ts';
 import { countOmittedNames } from './tally.ts';
 
 type Row = Effects['changes'][number];
-export type CoverageOf = (row: Row) => Coverage;
+export type CoverageLookup = (row: Row) => Coverage;
 
 /** Minions with the same memberships. `collections` includes the ancestors. */
 type Group = { collections: ReadonlySet<string>; size: number };
@@ -19,7 +19,11 @@ type Counts = ReadonlyMap<Group, number>;
 const MAX_LISTED_COLLECTIONS = 3;
 
 /** Counts minions by their memberships after a change. It must see those in `reach`, and those that the change writes. */
-export function createCoverage(view: Pick<PickReads, 'pickMinionKeys'>, change: EstateChange, reach: Reach) {
+export function createCoverageTracker(
+  view: Pick<PickReads, 'pickMinionKeys'>,
+  change: EstateDiff,
+  reach: ChangeReach,
+) {
   const { tree, withAllBelow } = change.fleets[1];
   const writtenMinions = change.minions[1];
   const seen = new Set<string>();
@@ -42,8 +46,8 @@ export function createCoverage(view: Pick<PickReads, 'pickMinionKeys'>, change: 
   }
 
   return {
-    addMinion(minion: Minion): void {
-      if (reach !== 'all') seen.add(keyOf(minion));
+    addMinion(minion: MinionMemberships): void {
+      if (reach !== 'all') seen.add(formatMinionKey(minion));
       getGroup(minion.collections).size += 1;
     },
     /** Returns a function that counts one minion with these memberships toward a row. */
@@ -54,15 +58,15 @@ export function createCoverage(view: Pick<PickReads, 'pickMinionKeys'>, change: 
         rows.set(row, counts.set(group, (counts.get(group) ?? 0) + 1));
       };
     },
-    async result(): Promise<CoverageOf> {
+    async result(): Promise<CoverageLookup> {
       const groupSizes = new Map([...groups.values()].map((group) => [group, group.size]));
       const [total, sizes] = [sumCounts(groupSizes), countByCollection(groupSizes)];
       const isEstate = await isAllSeen(undefined, total);
       for (const [id, size] of sizes)
         if (!isEstate && size > 1 && !(await isAllSeen(id, size))) sizes.delete(id);
-      const byId = new Map([...rows].map(([row, counts]) => [identifyRow(row), counts]));
+      const byId = new Map([...rows].map(([row, counts]) => [getEffectRowKey(row), counts]));
       return (row) => {
-        const counts = byId.get(identifyRow(row));
+        const counts = byId.get(getEffectRowKey(row));
         if (counts === undefined) return {};
         return isEstate && sumCounts(counts) === total
           ? { all: true }
@@ -104,8 +108,8 @@ function sumCounts(counts: Counts): number {
 }
 
 /** Identifies a row by what it shows, regardless of its minions. */
-export function identifyRow({ env, path, secret, before, after }: Row): string {
-  return orderedText([
+export function getEffectRowKey({ env, path, secret, before, after }: Row): string {
+  return stringifyOrdered([
     env ?? '',
     path,
     secret ?? '',
@@ -119,7 +123,7 @@ export function viewOutcome(
   {
     coverageOf,
     warnings,
-  }: { coverageOf?: CoverageOf | undefined; warnings?: MergeWarning[] | undefined } = {},
+  }: { coverageOf?: CoverageLookup | undefined; warnings?: MergeWarning[] | undefined } = {},
 ): PlanOutcome | undefined {
   if (effects === undefined) return undefined;
   return {

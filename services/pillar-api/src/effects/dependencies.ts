@@ -1,9 +1,9 @@
-import { follow, type Graph } from './graph.ts';
-import type { EstateChange } from './read-change.ts';
+import { findReachableNames, type ReferenceGraph } from './graph.ts';
+import type { EstateDiff } from './read-change.ts';
 import type { SchemaChange } from './read-schemas.ts';
 
 /** The pillar names that decide whether a change breaks a reference or a schema. */
-export type Dependencies = {
+export type PillarDependencies = {
   /** The names whose merged values or schemas may change. */
   affected: readonly string[];
   /** The affected names that have a reference or a schema, and everything that they refer to. */
@@ -13,13 +13,13 @@ export type Dependencies = {
 };
 
 export function findDependencies(
-  change: Pick<EstateChange, 'names'>,
-  graphs: readonly Graph[],
+  change: Pick<EstateDiff, 'names'>,
+  graphs: readonly ReferenceGraph[],
   schemas: Pick<SchemaChange, 'moved' | 'names'> | undefined,
-): Dependencies {
-  const affected = [...follow(graphs, 'referrers', change.names), ...(schemas?.moved ?? [])];
+): PillarDependencies {
+  const affected = [...findReachableNames(graphs, 'referrers', change.names), ...(schemas?.moved ?? [])];
   const withSchema = affected.filter((name) => schemas?.names.has(name));
   const withReference = affected.filter((name) => graphs.some(({ targets }) => targets.has(name)));
-  const checked = [...follow(graphs, 'targets', [...withSchema, ...withReference])];
+  const checked = [...findReachableNames(graphs, 'targets', [...withSchema, ...withReference])];
   return { affected, checked, hasSchemas: withSchema.length > 0 };
 }

@@ -1,15 +1,23 @@
-import { type Effects, type Misfit, quantity } from '@colonnade/contracts';
-import { MINIONS_NAMED } from './tally.ts';
+import { type Effects, formatQuantity, type SchemaViolationRow } from '@colonnade/contracts';
+import { MAX_LISTED_MINIONS } from './tally.ts';
 
 const MAX_LISTED_PATHS = 10;
 const MAX_LISTED_VIOLATIONS = 5;
 const MAX_SAMPLES = 3;
 
 /** Describes one schema violation, with the number of affected minions and a few examples. */
-export function describeMisfit({ path, reason, scope, env, count, minions, new_minion }: Misfit): string {
+export function describeSchemaViolation({
+  path,
+  reason,
+  scope,
+  env,
+  count,
+  minions,
+  new_minion,
+}: SchemaViolationRow): string {
   const samples = [...minions.slice(0, MAX_SAMPLES), ...(count > MAX_SAMPLES ? ['…'] : [])].join(', ');
   const affected = [
-    ...(count > 0 ? [`${quantity(count, 'minion')} (${samples})`] : []),
+    ...(count > 0 ? [`${formatQuantity(count, 'minion')} (${samples})`] : []),
     ...(new_minion ? ['new minions'] : []),
   ];
   const envSuffix = env === undefined ? '' : ` in the environment ${env}`;
@@ -20,14 +28,17 @@ export function describeMisfit({ path, reason, scope, env, count, minions, new_m
  * The pillar names that a change writes, if its author may not read the whole estate. Such a caller is told only about
  * these pillars, and not about minions.
  */
-export type OwnNames = readonly string[] | undefined;
+export type VisiblePillarNames = readonly string[] | undefined;
 
 const isVisible = (path: string, visibleNames: readonly string[]) =>
   visibleNames.some((name) => path === name || path.startsWith(`${name}:`));
 const FULL_ACCESS_HINT = 'A caller who can read the whole estate is told more';
 
 /** Describes the first few schema violations on one line. */
-export function describeMisfits(violations: readonly Misfit[], visibleNames: OwnNames = undefined): string {
+export function describeSchemaViolations(
+  violations: readonly SchemaViolationRow[],
+  visibleNames: VisiblePillarNames = undefined,
+): string {
   if (visibleNames !== undefined) {
     const descriptions = violations.map(({ path, reason }) =>
       isVisible(path, visibleNames) ? `${path} ${reason}` : 'another pillar',
@@ -38,11 +49,14 @@ export function describeMisfits(violations: readonly Misfit[], visibleNames: Own
     violations.length > MAX_LISTED_VIOLATIONS
       ? [`and ${violations.length - MAX_LISTED_VIOLATIONS} more`]
       : [];
-  return `this breaks a schema: ${[...violations.slice(0, MAX_LISTED_VIOLATIONS).map(describeMisfit), ...overflow].join('; ')}`;
+  return `this breaks a schema: ${[...violations.slice(0, MAX_LISTED_VIOLATIONS).map(describeSchemaViolation), ...overflow].join('; ')}`;
 }
 
 /** Names the first ten broken paths, and the first ten minions, in one line. */
-export function describeBroken(broken: Effects['broken'], visibleNames: OwnNames = undefined): string {
+export function describeBrokenReferences(
+  broken: Effects['broken'],
+  visibleNames: VisiblePillarNames = undefined,
+): string {
   if (visibleNames !== undefined) {
     // The reason is left out, because it describes the keys and types of the reference's target.
     const paths = broken.map(({ path }) => (isVisible(path, visibleNames) ? path : 'another pillar'));
@@ -54,7 +68,7 @@ export function describeBroken(broken: Effects['broken'], visibleNames: OwnNames
     .map(({ path, reason, env, minions, count, new_minion }) => {
       const samples = minions.filter(
         (minion) =>
-          listedMinions.has(minion) || (listedMinions.size < MINIONS_NAMED && listedMinions.add(minion)),
+          listedMinions.has(minion) || (listedMinions.size < MAX_LISTED_MINIONS && listedMinions.add(minion)),
       );
       const affected = [
         ...samples,

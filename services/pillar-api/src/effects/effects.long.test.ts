@@ -11,34 +11,34 @@ import {
 } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore, type PillarDraft } from '@colonnade/estate-store';
 import {
+  buildMinionFacts,
   createCollectionTree,
-  createResolver,
-  factsOf,
-  isHidden,
-  layeredKeys,
+  createOutlineResolver,
+  isHiddenKey,
   mergeScopes,
-  type Resolution,
+  type OutlineResolution,
   resolveScopes,
+  toLayeredKeys,
 } from '@colonnade/merge';
-import { fromPlain, orderedText, toPlain } from '@colonnade/value';
-import { showPath } from '@colonnade/value/outline';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { fromPlain, stringifyOrdered, toPlain } from '@colonnade/value';
+import { describeFieldPath } from '@colonnade/value/outline';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Estate } from '../estate/estate.ts';
 import { draftSchema } from '../estate/schema-form.ts';
-import { digestOf } from '../git/report.ts';
-import type { CheckParts, Subject } from '../pipeline/checks/check.ts';
+import { computePlanDigest } from '../git/report.ts';
+import type { ChangeCheckDeps, CheckSubject } from '../pipeline/checks/check.ts';
 import * as checks from '../pipeline/checks/effects.ts';
-import { compareMinions, type EffectParts } from '../pipeline/compare.ts';
-import { verdictsOf } from '../pipeline/doors.ts';
+import { compareMinions, type EffectDeps } from '../pipeline/compare.ts';
+import { getVerdicts } from '../pipeline/doors.ts';
 import { compareRecords } from '../pipeline/records.ts';
-import { createSchemas } from '../schemas/schemas.ts';
-import { type CoverageOf, viewOutcome } from './coverage.ts';
-import { findAllMisfits, findBroken, findEffects } from './effects.ts';
-import { readChange } from './read-change.ts';
+import { createSchemaEngine } from '../schemas/schemas.ts';
+import { type CoverageLookup, viewOutcome } from './coverage.ts';
+import { findAllSchemaViolations, findBrokenReferences, findEffects } from './effects.ts';
+import { readEstateDiff } from './read-change.ts';
 import { createReferenceCache } from './reference-cache.ts';
-import { diffName } from './rows.ts';
+import { diffMergedPillar } from './rows.ts';
 
 const EMPTY_QUERY = { since: undefined, scopes: [], collections: true, masters: [], minions: [] };
 /** The minions of master `m` and their collections. `web` is a child of `eu`, and `idle` has no members. */
@@ -90,22 +90,22 @@ const putSchema = (scope: string, name: string, schema: unknown, required = fals
 };
 
 // A generous limit, so that a harmless schema does not time out on a slow machine.
-const schemas = createSchemas({ timeLimitMs: 20_000 });
+const schemas = createSchemaEngine({ timeLimitMs: 20_000 });
 after(() => schemas[Symbol.asyncDispose]());
 
 /** Returns a function that throws if the pipeline would reject the given mutations. */
 function createWriteCheck(
-  store: EffectParts['store'],
-  references: EffectParts['references'],
-  verdicts = verdictsOf('pillar', WRITE),
+  store: EffectDeps['store'],
+  references: EffectDeps['references'],
+  verdicts = getVerdicts('pillar', WRITE),
 ) {
   const read = async () => ({ incarnation: '', tick: 0 });
   const clock = { read, recall: read, note() {} };
   return async (mutations: Mutation[]) => {
     const change = { mutations, records: await compareRecords(store as Estate['store'], mutations) };
     const { effects } = await compareMinions({ store, references, schemas, clock }, change, verdicts);
-    for (const { name, run } of [checks.references, checks.schemas]) {
-      const [finding] = await run({} as CheckParts, { actor: {}, effects } as Subject);
+    for (const { name, run } of [checks.referenceCheck, checks.schemaCheck]) {
+      const [finding] = await run({} as ChangeCheckDeps, { actor: {}, effects } as CheckSubject);
       if (finding !== undefined && verdicts[name] === 'refuse') throw finding.error;
     }
   };
@@ -261,11 +261,11 @@ test('a whole secret that only moves does not change, although it is encrypted a
 test('reordered keys are not a changed secret, and do not show a value that becomes one', () => {
   const diffRows = (before: object, after: object) => {
     const [previous, current] = [before, after].map(
-      (value) => ({ value: fromPlain(value), isSecret: true, isMarked: true }) as Resolution,
+      (value) => ({ value: fromPlain(value), isSecret: true, isMarked: true }) as OutlineResolution,
     );
-    return diffName('db', previous, current).rows.map(({ shown }) => [
+    return diffMergedPillar('db', previous, current).rows.map(({ shown }) => [
       shown.path,
-      orderedText(shown.before ?? null),
+      stringifyOrdered(shown.before ?? null),
       shown.secret,
     ]);
   };
@@ -308,7 +308,11 @@ test('rejects a change that breaks the pillar of an existing or new minion', asy
   await assert.rejects(estate.check(remove('eu/zone')), /references: site:0 for m\/a, m\/b: [^;]*$/u);
   await estate.check(update('eu', 'zone', 2));
   await using view = await estate.store.openView();
-  const { affected, broken } = await findBroken(view, await readChange(view, []), await estate.references());
+  const { affected, broken } = await findBrokenReferences(
+    view,
+    await readEstateDiff(view, []),
+    await estate.references(),
+  );
   assert.deepEqual([affected, broken.map((reference) => reference.path)], [2, ['site:1']]);
 });
 
@@ -370,11 +374,11 @@ test('a pillar whose grain is missing is shown with a placeholder, and leaves th
   assert.deepEqual(toPlain(sudoers?.after ?? null), { users: ['ed'], site: `\${colonnade:grains:site}` });
   assert.equal(effects.broken[0]?.path, 'sudoers:site');
   const digestPath = (path: string) =>
-    digestOf([], { ...effects, changes: effects.changes.filter((row) => row.path === path) }, []);
-  assert.equal(digestOf([], effects, []), digestPath('motd'));
+    computePlanDigest([], { ...effects, changes: effects.changes.filter((row) => row.path === path) }, []);
+  assert.equal(computePlanDigest([], effects, []), digestPath('motd'));
   const copy = { ...effects, changes: effects.changes.map((row) => ({ ...row })) };
-  assert.equal(digestOf([], copy, []), digestPath('motd'));
-  assert.notEqual(digestOf([], effects, []), digestPath('none'));
+  assert.equal(computePlanDigest([], copy, []), digestPath('motd'));
+  assert.notEqual(computePlanDigest([], effects, []), digestPath('none'));
 });
 
 test('the effects match the difference between full merges before and after the write', async () => {
@@ -386,11 +390,11 @@ test('the effects match the difference between full merges before and after the 
     const tree = createCollectionTree(await store.listCollections());
     const { scopes } = resolveScopes('auto', minion, tree);
     const snapshot = await store.snapshot({ ...EMPTY_QUERY, scopes });
-    const keys = layeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
+    const keys = toLayeredKeys(mergeScopes(scopes, (scope) => snapshot.scopes.get(scope) ?? []));
     const find = (name: string) => keys.find((key) => key.name === name);
-    const resolver = createResolver(find, { facts: factsOf('m', id), mostFaults: 100 });
+    const resolver = createOutlineResolver(find, { facts: buildMinionFacts('m', id), mostFaults: 100 });
     const values = new Map(
-      keys.filter((key) => !isHidden(key)).map(({ name }) => [name, resolver.resolve(name)]),
+      keys.filter((key) => !isHiddenKey(key)).map(({ name }) => [name, resolver.resolve(name)]),
     );
     return { values, faults: resolver.faults, collections: new Set(minion.collections.flatMap(tree.branch)) };
   };
@@ -425,7 +429,7 @@ test('the effects match the difference between full merges before and after the 
     fc.constantFrom(undefined, 'eu', 'db').map((parent) => putCollection('web', parent)),
   );
   let appliedCount = 0;
-  for (const sample of fc.sample(step, generatedCases(1500))) {
+  for (const sample of fc.sample(step, getCaseCount(1500))) {
     let mutation = sample as Mutation;
     if (Array.isArray(sample)) {
       const [scopeName, pillarName, plain, hidden] = sample;
@@ -452,7 +456,7 @@ test('the effects match the difference between full merges before and after the 
     for (const [i, id] of Object.keys(MINIONS).entries()) {
       const [previous, current] = [before[i] as (typeof before)[number], await mergeWhole(id)];
       const collectBrokenPaths = ({ faults }: typeof current) =>
-        new Set(faults.map((problem) => showPath(problem.path, problem.name)));
+        new Set(faults.map((problem) => describeFieldPath(problem.path, problem.name)));
       const isOwn = ({ minions }: { minions: string[] }) => minions.includes(`m/${id}`);
       assert.deepEqual(
         new Set(broken.filter(isOwn).map((row) => row.path)),
@@ -462,7 +466,7 @@ test('the effects match the difference between full merges before and after the 
       const breaking = collectBrokenPaths(current).difference(collectBrokenPaths(previous));
       const rows = NAMES.flatMap(
         (pillarName) =>
-          diffName(pillarName, previous.values.get(pillarName), current.values.get(pillarName)).rows,
+          diffMergedPillar(pillarName, previous.values.get(pillarName), current.values.get(pillarName)).rows,
       ).filter(({ shown }) => !breaking.has(shown.path));
       assert.deepEqual(
         new Set(changes.filter(isOwn).map((row) => [row.path, row.before, row.after])),
@@ -581,7 +585,12 @@ test('only new violations are rejected, even among many old ones, and a new mini
     'host | base | a',
   ]);
   const options = { schemas, signal: new AbortController().signal };
-  const violations = await findAllMisfits(store, references, ({ name }) => name === 'absent', options);
+  const violations = await findAllSchemaViolations(
+    store,
+    references,
+    ({ name }) => name === 'absent',
+    options,
+  );
   assert.deepEqual(
     violations.map(({ path, count }) => [path, count]),
     [['absent', 4]],
@@ -629,8 +638,8 @@ test('a schema rejects a forced write, but not an automatic one', async () => {
   const bad = update('a', 'app', { port: 'x' });
   const message = /app:port must be integer, by the schema in collection web, for 1 minion \(m\/a\)/u;
   await assert.rejects(estate.check(bad), { code: 'unprocessable', message });
-  const check = (mutation: Mutation, ...args: Parameters<typeof verdictsOf>) =>
-    createWriteCheck(estate.store, estate.references, verdictsOf(...args))([mutation]);
+  const check = (mutation: Mutation, ...args: Parameters<typeof getVerdicts>) =>
+    createWriteCheck(estate.store, estate.references, getVerdicts(...args))([mutation]);
   await assert.rejects(check(bad, 'pillar', { ...WRITE, force: true }), { message });
   await check(bad, 'pillar', { ...WRITE, way: 'emergency' });
   await assert.rejects(estate.check(putMinion('e', ['web'], 'absent')), {
@@ -715,8 +724,8 @@ test('effects are described by the collections that they cover completely', asyn
   );
   const coverage = async (...mutations: Mutation[]) => {
     const { store, references } = estate;
-    let getCoverage: CoverageOf | undefined;
-    const onCoverage = (lookup: CoverageOf) => {
+    let getCoverage: CoverageLookup | undefined;
+    const onCoverage = (lookup: CoverageLookup) => {
       getCoverage = lookup;
     };
     const effects = await findEffects(store, references, mutations, { onCoverage });

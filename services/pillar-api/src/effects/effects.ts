@@ -4,34 +4,40 @@ import {
   type Compatibility,
   type Effects,
   type MergeWarning,
-  type Misfit,
   minionEnv,
   parseEnv,
+  type SchemaViolationRow,
 } from '@colonnade/contracts';
 import type { EstateStore, EstateView, Mutation, PillarRecord, SchemaDraft } from '@colonnade/estate-store';
 import { AUTO_ENV, BASE_ENV, resolveScopes } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
-import { FEW_MINIONS } from '@colonnade/value/changes';
-import type { Change } from '../estate/pipeline-types.ts';
-import { keyOf } from '../minions/reach.ts';
-import { type Both, both, createComparer, type Outcome } from './compare.ts';
-import { type CoverageOf, createCoverage } from './coverage.ts';
-import { type Dependencies, findDependencies } from './dependencies.ts';
-import { addPillar, createGraph, follow, GRAINS, type Graph } from './graph.ts';
-import { findReach, type Member, namedMinions, reachedMinions } from './members.ts';
-import { createMembershipComparer } from './memberships.ts';
-import type { Convert, Scope } from './merging.ts';
-import { createJudge, type SchemaRunner } from './misfits.ts';
-import { namesOf, reachesMinions } from './mutated.ts';
-import { inPieces } from './pieces.ts';
+import { MAX_NAMED_MINIONS } from '@colonnade/value/changes';
+import type { ChangeRequest } from '../estate/pipeline-types.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { type BeforeAfter, createPillarComparer, mapBeforeAfter, type PillarComparison } from './compare.ts';
+import { type CoverageLookup, createCoverageTracker } from './coverage.ts';
+import { findDependencies, type PillarDependencies } from './dependencies.ts';
 import {
-  collectionsIn,
+  addPillarToGraph,
+  createReferenceGraph,
+  findReachableNames,
+  GRAINS_TARGET,
+  type ReferenceGraph,
+} from './graph.ts';
+import { type ComparedMinion, findReach, streamAffectedMinions, streamNamedMinions } from './members.ts';
+import { createMembershipComparer } from './memberships.ts';
+import type { LayerConverter, ScopePillars } from './merging.ts';
+import { createBatchValidator, type SchemaRunner } from './misfits.ts';
+import { listAffectedNames, reachesMinions } from './mutated.ts';
+import { batchKeys } from './pieces.ts';
+import {
+  collectSharedScopes,
   createScopeReader,
-  type EstateChange,
-  keepShared,
-  readChange,
+  type EstateDiff,
+  extractCollectionIds,
+  filterSharedScopes,
+  readEstateDiff,
   readGrains,
-  sharedScopesOf,
 } from './read-change.ts';
 import {
   compareSchemas,
@@ -41,29 +47,33 @@ import {
   type SchemaChange,
 } from './read-schemas.ts';
 import type { ReferenceCache } from './reference-cache.ts';
-import { createSurprises } from './surprises.ts';
-import { createTally, MINIONS_NAMED } from './tally.ts';
+import { createMergeWarningFinder } from './surprises.ts';
+import { createEffectsTally, MAX_LISTED_MINIONS } from './tally.ts';
 
 type Store = Pick<EstateStore, 'openView'>;
 
 /** Receives the effects on some of the minions, both as they are shown and as exact rows. */
-export type Watcher = {
+export type EffectsWatcher = {
   /** Minions that do not exist, but are compared as if they did. They don't count toward the effects. */
-  supposed: readonly Member[];
+  supposed: readonly ComparedMinion[];
   /** Receives the pillars as they are read, before `identify` converts them for the exact rows. */
   prepare(pillars: readonly PillarRecord[]): Promise<void>;
-  identify: Convert;
-  wants(member: Member): boolean;
-  add(member: Member, shownOutcomes: readonly Outcome[], exactOutcomes: readonly Outcome[]): void;
+  identify: LayerConverter;
+  wants(member: ComparedMinion): boolean;
+  add(
+    member: ComparedMinion,
+    shownOutcomes: readonly PillarComparison[],
+    exactOutcomes: readonly PillarComparison[],
+  ): void;
   /** Receives the rows of memberships that the effects leave out, for all minions. */
-  addUnlisted?(minion: string, joined: readonly Outcome[]): void;
+  addUnlisted?(minion: string, joined: readonly PillarComparison[]): void;
 };
-export type Watch = (change: EstateChange) => Watcher;
+export type WatcherFactory = (change: EstateDiff) => EffectsWatcher;
 /** A change whose preview is observed minion by minion. It must set `showsEffects`. */
-export type WatchedChange = Change & { watch?: Watch };
+export type WatchedChange = ChangeRequest & { watch?: WatcherFactory };
 
 type Options = {
-  watch?: Watch | undefined;
+  watch?: WatcherFactory | undefined;
   /** With `0.4`, memberships are neither listed nor counted. The same minions are compared and checked. */
   compatibility?: Compatibility;
   /** Skips comparing values, and stops once more minions are broken than a message can list. */
@@ -73,9 +83,9 @@ type Options = {
   /** Skips comparing values, and checks only the names that have a schema. */
   onlyMisfits?: boolean;
   /** Called with the names that the reported problems depend on. */
-  onDependencies?(dependencies: Dependencies): void;
+  onDependencies?(dependencies: PillarDependencies): void;
   /** Not called if the change names only a few minions. */
-  onCoverage?: ((getCoverage: CoverageOf) => void) | undefined;
+  onCoverage?: ((getCoverage: CoverageLookup) => void) | undefined;
   /** Called with the written pillars that lose, or that hide a mapping or are hidden by one. */
   onWarnings?: ((warnings: MergeWarning[]) => void) | undefined;
   /** Checks whether any written pillar loses. By default, only new ones in collections with a rule are checked. */
@@ -98,7 +108,7 @@ type SearchOptions = {
 const COMPARE_TIMEOUT_MS = 60_000;
 /** The comparison yields to other requests after this many milliseconds. */
 const YIELD_INTERVAL_MS = 10;
-const NO_SCOPE: Scope = new Map();
+const NO_SCOPE: ScopePillars = new Map();
 
 /**
  * Computes how the mutations would change every minion's pillar in the current estate, without decrypting anything. A
@@ -113,7 +123,7 @@ export async function findEffects(
   options: Options = {},
 ): Promise<Effects> {
   await using view = await store.openView();
-  const change = await readChange(view, mutations);
+  const change = await readEstateDiff(view, mutations);
   const schemaChange = options.schemas && (await readSchemaChange(view, mutations, change));
   const graphs = [await references(), buildChangeGraph(change)];
   options.onDependencies?.(findDependencies(change, graphs, schemaChange));
@@ -130,13 +140,14 @@ export async function findWholePillars(
   store: Store,
   references: ReferenceCache,
   mutations: readonly Mutation[],
-  watch: Watch,
-): Promise<Member[]> {
+  watch: WatcherFactory,
+): Promise<ComparedMinion[]> {
   await using view = await store.openView();
-  const change = await readChange(view, mutations);
+  const change = await readEstateDiff(view, mutations);
   const watcher = watch(change);
   const members = watcher.supposed.filter(watcher.wants);
-  for await (const page of reachedMinions(view, change, [])) members.push(...page.filter(watcher.wants));
+  for await (const page of streamAffectedMinions(view, change, []))
+    members.push(...page.filter(watcher.wants));
   if (members.length === 0) return members;
 
   const names = await readNames(view, change, members);
@@ -151,7 +162,7 @@ export async function findWholePillars(
 }
 
 /** Returns the names that a new minion and these minions have after the change, in any environment. */
-async function readNames(view: EstateView, change: EstateChange, members: readonly Member[]) {
+async function readNames(view: EstateView, change: EstateDiff, members: readonly ComparedMinion[]) {
   const { tree, envs } = change.fleets[1];
   const scopes = new Set([BASE_ENV]);
   for (const { minion, collections: sides } of members) {
@@ -160,36 +171,40 @@ async function readNames(view: EstateView, change: EstateChange, members: readon
     for (const scope of [...resolveScopes(AUTO_ENV, updatedMinion, tree, masterEnvs).scopes, ...masterEnvs])
       scopes.add(scope);
   }
-  const names = new Set(namesOf(change.pillars.added));
-  for await (const pillarenv of inPieces(scopes))
-    for (const name of namesOf((await view.pickPillars({ pillarenv })).filter(reachesMinions)))
+  const names = new Set(listAffectedNames(change.pillars.added));
+  for await (const pillarenv of batchKeys(scopes))
+    for (const name of listAffectedNames((await view.pickPillars({ pillarenv })).filter(reachesMinions)))
       names.add(name);
   return names;
 }
 
-function buildChangeGraph({ pillars }: EstateChange): Graph {
-  const graph = createGraph();
-  for (const pillar of pillars.added) addPillar(graph, pillar);
+function buildChangeGraph({ pillars }: EstateDiff): ReferenceGraph {
+  const graph = createReferenceGraph();
+  for (const pillar of pillars.added) addPillarToGraph(graph, pillar);
   return graph;
 }
 
 /**
  * Finds the references that are currently broken.
- * @param estate the result of `readChange` for no mutations
+ * @param estate the result of `readEstateDiff` for no mutations
  * @param options `within` limits the search to the minions that have one of these scopes
  * @throws ColonnadeError as for `findEffects`
  */
-export async function findBroken(
+export async function findBrokenReferences(
   view: EstateView,
-  estate: EstateChange,
-  graph: Graph,
+  estate: EstateDiff,
+  graph: ReferenceGraph,
   options: Pick<SearchOptions, 'within' | 'onBroken'> = {},
 ): Promise<Effects> {
   const { within = [BASE_ENV] } = options;
   const names =
     findReach(estate, within) === 'all'
       ? graph.targets.keys()
-      : await readNames(view, estate, (await Array.fromAsync(reachedMinions(view, estate, within))).flat());
+      : await readNames(
+          view,
+          estate,
+          (await Array.fromAsync(streamAffectedMinions(view, estate, within))).flat(),
+        );
   return await compareAll(view, { ...estate, names: [...names] }, [graph], { ...options, fromNothing: true });
 }
 
@@ -197,14 +212,14 @@ export async function findBroken(
  * Finds all current violations of the selected schemas.
  * @throws ColonnadeError as for `findEffects`
  */
-export async function findAllMisfits(
+export async function findAllSchemaViolations(
   store: Store,
   references: ReferenceCache,
   isWanted: (schema: SchemaDraft) => boolean,
   options: Required<Pick<Options, 'schemas' | 'signal'>>,
-): Promise<Misfit[]> {
+): Promise<SchemaViolationRow[]> {
   await using view = await store.openView();
-  const change = await readChange(view, []);
+  const change = await readEstateDiff(view, []);
   const schemaChange = compareSchemas([[], (await readSchemas(view)).filter(isWanted)], change);
   const searchOptions = { ...options, fromNothing: true, onlyMisfits: true };
   return (await compareAll(view, change, [await references()], searchOptions, schemaChange)).misfits ?? [];
@@ -212,29 +227,29 @@ export async function findAllMisfits(
 
 async function compareAll(
   view: EstateView,
-  change: EstateChange,
-  graphs: readonly Graph[],
+  change: EstateDiff,
+  graphs: readonly ReferenceGraph[],
   options: Options & SearchOptions,
   schemaChange: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
   const { firstBroken = false, fromNothing = false, onlyMisfits = false, among, signal } = options;
-  const tally = createTally();
+  const tally = createEffectsTally();
   const pause = createPause(signal);
-  const validator = createJudge(options.schemas, tally, pause);
+  const validator = createBatchValidator(options.schemas, tally, pause);
   const watcher = options.watch?.(change);
   const onlyBroken = watcher === undefined && (firstBroken || fromNothing || onlyMisfits);
   // A search lists all of its minions' names, so any other referrer belongs to other minions.
   const affected = [
-    ...(fromNothing ? change.names : follow(graphs, 'referrers', change.names)),
+    ...(fromNothing ? change.names : findReachableNames(graphs, 'referrers', change.names)),
     ...schemaChange.moved,
   ];
   const canBreak = (name: string) =>
     schemaChange.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
-  const names = new Set(affected.filter((name) => name !== GRAINS && (!onlyBroken || canBreak(name))));
+  const names = new Set(affected.filter((name) => name !== GRAINS_TARGET && (!onlyBroken || canBreak(name))));
   const findsMemberships = !onlyBroken && !fromNothing && (change.movesScopes || change.minions[1].size > 0);
   if (names.size === 0 && !findsMemberships) return tally.result();
 
-  const readBoth = createScopeReader(view, follow(graphs, 'targets', names), change.pillars);
+  const readBoth = createScopeReader(view, findReachableNames(graphs, 'targets', names), change.pillars);
   const read: typeof readBoth = async (scopes) => {
     const [before, after] = await readBoth(scopes);
     await watcher?.prepare([...before.values(), ...after.values()].flatMap((scope) => [...scope.values()]));
@@ -244,10 +259,10 @@ async function compareAll(
   const changed = new Set(
     [...removed, ...added].map(({ pillarenv }) => pillarenv).concat(schemaChange.changed),
   );
-  const sides = both(change.fleets, ({ tree, envs }, i) => ({
+  const sides = mapBeforeAfter(change.fleets, ({ tree, envs }, i) => ({
     tree,
     envs,
-    scopes: new Map<string, Scope>(),
+    scopes: new Map<string, ScopePillars>(),
     schemas: schemaChange.sides[i],
   }));
   const [loaded, loadedFor] = [new Set<string>(), new Set<string>()];
@@ -255,26 +270,31 @@ async function compareAll(
   const load = async (collections: readonly string[]) => {
     const newCollections = new Set(collections).difference(loadedFor);
     for (const id of newCollections) loadedFor.add(id);
-    const unread = [...sharedScopesOf(change.fleets, newCollections).difference(loaded)];
+    const unread = [...collectSharedScopes(change.fleets, newCollections).difference(loaded)];
     for (const scope of unread) loaded.add(scope);
     for (const [i, scopes] of (await read(unread)).entries())
       for (const [scope, pillars] of scopes) sides[i]?.scopes.set(scope, pillars);
   };
-  const listCollections = (members: readonly Member[]) =>
+  const listCollections = (members: readonly ComparedMinion[]) =>
     members.flatMap(({ collections }) => collections.flat());
-  const changedShared = keepShared(change.fleets, changed);
+  const changedShared = filterSharedScopes(change.fleets, changed);
   const hypotheticalMembers = watcher?.supposed.filter(watcher.wants) ?? [];
-  await load([...collectionsIn(changedShared), ...listCollections(hypotheticalMembers)]);
+  await load([...extractCollectionIds(changedShared), ...listCollections(hypotheticalMembers)]);
   const comparerOptions = { sides, names, graphs, changed: fromNothing ? loaded : changed, onlyBroken };
   // A move changes a secret's ciphertext but not its value. The exact rows keep the difference, as approvals expect.
   const toDisplayLayer = (layer: PillarRecord) => change.reencrypted.get(layer) ?? layer;
-  const comparer = createComparer({
+  const comparer = createPillarComparer({
     ...comparerOptions,
     convert: change.reencrypted.size > 0 ? toDisplayLayer : undefined,
   });
   const exactComparer =
-    watcher && createComparer({ ...comparerOptions, convert: watcher.identify, isExact: true });
-  const watch = (member: Member, outcomes: Outcome[], ownScope?: Both<Scope>, grains?: Both<ValueObject>) => {
+    watcher && createPillarComparer({ ...comparerOptions, convert: watcher.identify, isExact: true });
+  const watch = (
+    member: ComparedMinion,
+    outcomes: PillarComparison[],
+    ownScope?: BeforeAfter<ScopePillars>,
+    grains?: BeforeAfter<ValueObject>,
+  ) => {
     if (exactComparer === undefined || !watcher?.wants(member)) return;
     const groups = exactComparer.groupsOf(member.collections, member.minion.master);
     watcher.add(member, outcomes, exactComparer.compare(groups, ownScope, grains));
@@ -284,7 +304,7 @@ async function compareAll(
     await pause();
   }
 
-  const runaways: Outcome[] = [];
+  const runaways: PillarComparison[] = [];
   for (const scope of changedShared) {
     const env = parseEnv(scope);
     if (env.kind === 'collection') runaways.push(...comparer.findRunaways([env.collectionId]));
@@ -298,15 +318,15 @@ async function compareAll(
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
   const hidesMemberships = options.compatibility === '0.4';
-  const compareMemberships = createMembershipComparer(both(sides, ({ tree }) => tree));
+  const compareMemberships = createMembershipComparer(mapBeforeAfter(sides, ({ tree }) => tree));
   const warningFinder =
-    options.onWarnings && createSurprises(change, options.suspectsAll, among !== undefined);
+    options.onWarnings && createMergeWarningFinder(change, options.suspectsAll, among !== undefined);
   const searchedScopes = options.within ?? (fromNothing ? [BASE_ENV] : changed);
   const reach = findReach(change, searchedScopes);
-  const coverage = !among && options.onCoverage ? createCoverage(view, change, reach) : undefined;
+  const coverage = !among && options.onCoverage ? createCoverageTracker(view, change, reach) : undefined;
   const pages = among
-    ? namedMinions(view, change, among)
-    : reachedMinions(view, change, searchedScopes, reach);
+    ? streamNamedMinions(view, change, among)
+    : streamAffectedMinions(view, change, searchedScopes, reach);
   for await (const page of pages) {
     await load(listCollections(page));
     const reached = page.flatMap((member) => {
@@ -319,32 +339,32 @@ async function compareAll(
         fromNothing ||
         joined.length > 0 ||
         changed.has(scope) ||
-        change.grains.has(keyOf(minion)) ||
+        change.grains.has(formatMinionKey(minion)) ||
         groups.some(({ isTouched }) => isTouched);
       return isReached ? { member, minion, scope, groups, joined } : [];
     });
     const ownScopes = await read(reached.map(({ scope }) => scope));
     const grains = await readGrains(
       view,
-      comparer.needsGrains ? reached.map(({ minion }) => keyOf(minion)) : [],
+      comparer.needsGrains ? reached.map(({ minion }) => formatMinionKey(minion)) : [],
       change,
     );
     for (const { member, minion, scope, groups, joined } of reached) {
       const hasOwn = ownScopes.some((side) => side.has(scope));
-      const layers = hasOwn ? both(ownScopes, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
-      const outcomes = comparer.compare(groups, layers, grains.get(keyOf(minion)));
-      if (hidesMemberships) watcher?.addUnlisted?.(keyOf(minion), joined);
+      const layers = hasOwn ? mapBeforeAfter(ownScopes, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
+      const outcomes = comparer.compare(groups, layers, grains.get(formatMinionKey(minion)));
+      if (hidesMemberships) watcher?.addUnlisted?.(formatMinionKey(minion), joined);
       // These rows bypass `watch`, so that they change neither what an approval covers nor its limits.
       tally.add(
-        { minion: keyOf(minion) },
+        { minion: formatMinionKey(minion) },
         hidesMemberships ? outcomes : [...outcomes, ...joined],
         coverage?.counterFor(minion.collections),
       );
       if (outcomes.some(({ broken }) => broken.length > 0)) options.onBroken?.(scope);
       validator.add(minion, outcomes);
       warningFinder?.add(groups[0]?.scopes[1] ?? [], layers?.[1]);
-      watch(member, outcomes, layers, grains.get(keyOf(minion)));
-      if (firstBroken && tally.affected() > MINIONS_NAMED) return tally.result();
+      watch(member, outcomes, layers, grains.get(formatMinionKey(minion)));
+      if (firstBroken && tally.affected() > MAX_LISTED_MINIONS) return tally.result();
       await pause();
     }
     if (firstBroken && hasRunaway) break;
@@ -352,7 +372,7 @@ async function compareAll(
     await pause();
   }
   // A change to a few minions is described by their names, so it doesn't need the size of each collection.
-  const isNamed = !change.movesScopes && changedShared.length === 0 && tally.affected() <= FEW_MINIONS;
+  const isNamed = !change.movesScopes && changedShared.length === 0 && tally.affected() <= MAX_NAMED_MINIONS;
   if (coverage !== undefined && !isNamed) options.onCoverage?.(await coverage.result());
   options.onWarnings?.(warningFinder?.result() ?? []);
   return tally.result();

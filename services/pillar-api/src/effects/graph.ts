@@ -1,12 +1,17 @@
 import { ColonnadeError, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { isGeneratedName, isGrainReference, markersIn, referencesOf } from '@colonnade/value/outline';
+import {
+  isGeneratedName,
+  isGrainReference,
+  listMarkerReferences,
+  listMarkers,
+} from '@colonnade/value/outline';
 
 type Pillar = Pick<PillarRecord, 'pillarenv' | 'name' | 'value'>;
 type Edges = Map<string, Set<string>>;
 
 /** Tracks which names refer to which, across all scopes. An extra edge costs time but never changes a result. */
-export type Graph = {
+export type ReferenceGraph = {
   targets: Edges;
   referrers: Edges;
   /** The number of `per: minion` recipes that each pillar has, or last had, keyed by scope and name. */
@@ -14,18 +19,20 @@ export type Graph = {
 };
 
 /** The target of every reference to a grain. No pillar has a tab in its name. */
-export const GRAINS = '\tgrains';
+export const GRAINS_TARGET = '\tgrains';
 
-export function createGraph(): Graph {
+export function createReferenceGraph(): ReferenceGraph {
   return { targets: new Map(), referrers: new Map(), recipes: new Map() };
 }
 
 /** Returns the names that a pillar refers to, or undefined if its outline is unreadable. */
-export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefined {
+export function findReferenceTargets({ value }: Pick<Pillar, 'value'>): string[] | undefined {
   try {
-    const markers = markersIn(readOutline(value)?.value ?? null);
+    const markers = listMarkers(readOutline(value)?.value ?? null);
     return markers.flatMap(({ marker }) =>
-      referencesOf(marker).map((reference) => (isGrainReference(reference) ? GRAINS : reference.name)),
+      listMarkerReferences(marker).map((reference) =>
+        isGrainReference(reference) ? GRAINS_TARGET : reference.name,
+      ),
     );
   } catch (error) {
     if (error instanceof ColonnadeError) return undefined;
@@ -37,8 +44,8 @@ export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefine
  * Adds a pillar's references to the graph. An unreadable outline gets an edge to itself, so that it is resolved and its
  * error is reported.
  */
-export function addPillar({ targets, referrers, recipes }: Graph, pillar: Pillar): void {
-  const referencedNames = targetsOf(pillar);
+export function addPillarToGraph({ targets, referrers, recipes }: ReferenceGraph, pillar: Pillar): void {
+  const referencedNames = findReferenceTargets(pillar);
   const outline = referencedNames && readOutline(pillar.value);
   const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedName).length : 0;
   if (count > 0) recipes.set(`${pillar.pillarenv}\n${pillar.name}`, count);
@@ -49,8 +56,8 @@ export function addPillar({ targets, referrers, recipes }: Graph, pillar: Pillar
 }
 
 /** Returns these names and every name reachable from them in any of the graphs. */
-export function follow(
-  graphs: readonly Graph[],
+export function findReachableNames(
+  graphs: readonly ReferenceGraph[],
   direction: 'targets' | 'referrers',
   names: Iterable<string>,
 ): Set<string> {

@@ -1,12 +1,17 @@
 // Finds the keys that minions don't get because one mapping replaces another instead of merging with it.
-import { MERGE_OPTIONS, type MergeWarning, quantity, readMergeOptions } from '@colonnade/contracts';
+import {
+  formatQuantity,
+  MERGE_OPTIONS_PILLAR,
+  type MergeWarning,
+  readMergeOptions,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { strategyOf } from '@colonnade/merge';
-import { entriesOf, isMapping, type Value, type ValueObject } from '@colonnade/value';
-import { findField, markersIn, showPath, tagOf } from '@colonnade/value/outline';
-import type { Scope } from './merging.ts';
-import { contentOf, placeOf } from './pillar-content.ts';
-import type { EstateChange } from './read-change.ts';
+import { resolveMergeStrategy } from '@colonnade/merge';
+import { isMapping, orderedEntries, type Value, type ValueObject } from '@colonnade/value';
+import { describeFieldPath, findField, getMarkerTag, listMarkers } from '@colonnade/value/outline';
+import type { ScopePillars } from './merging.ts';
+import { describePillarScope, getPillarContent } from './pillar-content.ts';
+import type { EstateDiff } from './read-change.ts';
 
 /** A written mapping. `before` is undefined unless the same place had a mapping. */
 type WrittenMapping = { before: ValueObject | undefined; hasNewRemoval: boolean };
@@ -15,13 +20,13 @@ type HiddenKeys = { cause: PillarRecord; winners: Set<PillarRecord>; keys: Set<s
 
 const MAX_LISTED_KEYS = 5;
 
-export function createHiddenKeys(change: EstateChange) {
+export function createHiddenKeyFinder(change: EstateDiff) {
   const written = findWrittenMappings(change);
   const names = new Set([...written.keys()].map(({ name }) => name));
   const hiddenByLayer = new Map<PillarRecord, HiddenKeys>();
-  const seen = new WeakSet<readonly Scope[]>();
+  const seen = new WeakSet<readonly ScopePillars[]>();
 
-  function examine(name: string, scopes: readonly Scope[]): void {
+  function examine(name: string, scopes: readonly ScopePillars[]): void {
     const layers = scopes.flatMap((scope) => scope.get(name) ?? []);
     const winner = layers.pop();
     if (winner === undefined || layers.length === 0 || !isUndecided(name, scopes)) return;
@@ -32,7 +37,7 @@ export function createHiddenKeys(change: EstateChange) {
       ? layers.slice(-1)
       : layers.filter((candidate) => written.has(candidate))) {
       const previousMapping = isNewWinner ? undefined : written.get(layer)?.before;
-      const paths = findMissing(contentOf(layer), contentOf(winner)).filter(
+      const paths = findMissing(getPillarContent(layer), getPillarContent(winner)).filter(
         (path) => findField(previousMapping ?? null, path) === undefined,
       );
       if (paths.length === 0) continue;
@@ -46,13 +51,13 @@ export function createHiddenKeys(change: EstateChange) {
       hiddenByLayer.set(layer, hidden);
       hidden.winners.add(winner);
       hidden.hasRemoval ||= writtenWinner?.hasNewRemoval === true;
-      for (const path of paths) hidden.keys.add(showPath(path, name));
+      for (const path of paths) hidden.keys.add(describeFieldPath(path, name));
     }
   }
 
   return {
     /** @param shared the scopes of one minion after the change, without its own */
-    add(shared: readonly Scope[], ownScope: Scope | undefined): void {
+    add(shared: readonly ScopePillars[], ownScope: ScopePillars | undefined): void {
       if (names.size === 0) return;
       // The shared scopes are examined once, even if this minion overrides them, because a new member would not.
       if (!seen.has(shared))
@@ -75,7 +80,7 @@ export function createHiddenKeys(change: EstateChange) {
   };
 }
 
-function findWrittenMappings({ pillars: { removed, added }, fleets }: EstateChange) {
+function findWrittenMappings({ pillars: { removed, added }, fleets }: EstateDiff) {
   // A pillar stays in its place when its minion or its collection is renamed.
   const getPillarKey = ({ tgtType, pillarenv, name, pid }: PillarRecord) =>
     `${tgtType === 'minion' ? pid : pillarenv} ${name}`;
@@ -87,12 +92,12 @@ function findWrittenMappings({ pillars: { removed, added }, fleets }: EstateChan
   );
   const written = new Map<PillarRecord, WrittenMapping>();
   for (const pillar of added) {
-    const content = contentOf(pillar);
-    if (!hasKeys(content) || pillar.name === MERGE_OPTIONS) continue;
+    const content = getPillarContent(pillar);
+    if (!hasKeys(content) || pillar.name === MERGE_OPTIONS_PILLAR) continue;
     const isRenamed = pillar.tgtType === 'collection' && !fleets[0].collections.has(pillar.tgtId);
     const stored =
       previousByKey.get(getPillarKey(pillar)) ?? (isRenamed ? orphans.get(pillar.name) : undefined);
-    const previousContent = stored && contentOf(stored);
+    const previousContent = stored && getPillarContent(stored);
     const before = hasKeys(previousContent) ? previousContent : undefined;
     const hasNewRemoval = pillar.isSecret && !collectRemovals(content).isSubsetOf(collectRemovals(before));
     written.set(pillar, { before, hasNewRemoval });
@@ -101,35 +106,37 @@ function findWrittenMappings({ pillars: { removed, added }, fleets }: EstateChan
 }
 
 /** Whether a name could be deep-merged, and no merge option says whether it should be. */
-function isUndecided(name: string, scopes: readonly Scope[]): boolean {
-  const options = scopes.flatMap((scope) => scope.get(MERGE_OPTIONS)?.value ?? []);
-  return strategyOf(name, 'deep') === 'deep' && readMergeOptions(options)(name) === undefined;
+function isUndecided(name: string, scopes: readonly ScopePillars[]): boolean {
+  const options = scopes.flatMap((scope) => scope.get(MERGE_OPTIONS_PILLAR)?.value ?? []);
+  return resolveMergeStrategy(name, 'deep') === 'deep' && readMergeOptions(options)(name) === undefined;
 }
 
 /** Returns the paths that only a deep merge would keep. A null only sets the order of keys, so it is no loss. */
 function findMissing(below: Value | undefined, above: Value | undefined): string[][] {
   if (!hasKeys(below) || !hasKeys(above)) return [];
-  return entriesOf(below).flatMap(([key, value]) => {
+  return orderedEntries(below).flatMap(([key, value]) => {
     if (Object.hasOwn(above, key)) return findMissing(value, above[key]).map((path) => [key, ...path]);
-    return value === null || tagOf(value) === '!remove' ? [] : [[key]];
+    return value === null || getMarkerTag(value) === '!remove' ? [] : [[key]];
   });
 }
 
 /** An empty mapping doesn't count, because it is written to clear what is inherited. */
 function hasKeys(value: Value | undefined): value is ValueObject {
-  return isMapping(value) && tagOf(value) === undefined && Object.keys(value).length > 0;
+  return isMapping(value) && getMarkerTag(value) === undefined && Object.keys(value).length > 0;
 }
 
 function collectRemovals(content: Value = null): Set<string> {
-  return new Set(markersIn(content).flatMap(({ tag, path }) => (tag === '!remove' ? showPath(path) : [])));
+  return new Set(
+    listMarkers(content).flatMap(({ tag, path }) => (tag === '!remove' ? describeFieldPath(path) : [])),
+  );
 }
 
 function describeHiddenKeys(layer: PillarRecord, { winners, keys, hasRemoval }: HiddenKeys): string {
   const [first] = winners;
-  const others = winners.size === 1 ? '' : ` (and in ${quantity(winners.size - 1, 'other scope')})`;
+  const others = winners.size === 1 ? '' : ` (and in ${formatQuantity(winners.size - 1, 'other scope')})`;
   const suffix = keys.size > MAX_LISTED_KEYS ? ` and ${keys.size - MAX_LISTED_KEYS} more` : '';
   const keyList = `${[...keys].slice(0, MAX_LISTED_KEYS).join(', ')}${suffix}`;
-  const mapping = `the mapping${hasRemoval ? ' with !remove' : ''} in ${placeOf(first as PillarRecord)}${others}`;
-  const name = showPath([], layer.name);
-  return `${name} is not deep-merged, so ${mapping} ${hasRemoval ? 'also drops' : 'hides'} ${keyList} from ${placeOf(layer)}. To merge them, add "${name}: deep" to ${MERGE_OPTIONS}`;
+  const mapping = `the mapping${hasRemoval ? ' with !remove' : ''} in ${describePillarScope(first as PillarRecord)}${others}`;
+  const name = describeFieldPath([], layer.name);
+  return `${name} is not deep-merged, so ${mapping} ${hasRemoval ? 'also drops' : 'hides'} ${keyList} from ${describePillarScope(layer)}. To merge them, add "${name}: deep" to ${MERGE_OPTIONS_PILLAR}`;
 }

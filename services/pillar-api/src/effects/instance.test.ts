@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Resolution } from '@colonnade/merge';
+import type { OutlineResolution } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
-import { findNewFaults } from '../schemas/new-faults.ts';
-import { openSchema } from '../schemas/validator.ts';
-import { instanceOf } from './instance.ts';
+import { findNewViolations } from '../schemas/new-faults.ts';
+import { compileSchema } from '../schemas/validator.ts';
+import { toSchemaInstance } from './instance.ts';
 
 test('x-colonnade-secret refuses bytes and generated text, but not a fact of a future minion', () => {
-  const validator = openSchema({ const: 'no', 'x-colonnade-secret': false });
+  const validator = compileSchema({ const: 'no', 'x-colonnade-secret': false });
   const findViolations = (value: Value) => {
-    const after = instanceOf({ value, isMarked: true } as Resolution, true, undefined);
-    const violations = findNewFaults(validator, () => validator, {
+    const after = toSchemaInstance({ value, isMarked: true } as OutlineResolution, true, undefined);
+    const violations = findNewViolations(validator, () => validator, {
       after,
       before: undefined,
       isPartial: false,

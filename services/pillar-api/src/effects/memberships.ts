@@ -1,15 +1,18 @@
 import { COLLECTIONS_KEY } from '@colonnade/contracts';
 import { type CollectionTree, withAncestors } from '@colonnade/merge';
-import { type Both, both, type Outcome } from './compare.ts';
+import { type BeforeAfter, mapBeforeAfter, type PillarComparison } from './compare.ts';
 
 /**
  * Returns a function that compares the collections by which Salt can target a minion. Each collection that it joins or
  * leaves is one row, so that the number of rows doesn't depend on the other memberships.
  */
-export function createMembershipComparer(trees: Both<CollectionTree>) {
-  const cache = new Map<string, readonly Outcome[]>();
-  const compare = (collections: Both<readonly string[]>): Outcome[] => {
-    const [before, after] = both(trees, (tree, side) => new Set(withAncestors(collections[side], tree)));
+export function createMembershipComparer(trees: BeforeAfter<CollectionTree>) {
+  const cache = new Map<string, readonly PillarComparison[]>();
+  const compare = (collections: BeforeAfter<readonly string[]>): PillarComparison[] => {
+    const [before, after] = mapBeforeAfter(
+      trees,
+      (tree, side) => new Set(withAncestors(collections[side], tree)),
+    );
     const buildRows = (side: 'before' | 'after', ids: Set<string>) =>
       Array.from(ids, (id) => ({
         key: `${side} ${id}`,
@@ -23,7 +26,7 @@ export function createMembershipComparer(trees: Both<CollectionTree>) {
     const outcome = { name: COLLECTIONS_KEY, env: undefined, rows, broken: [], trials: [] };
     return rows.length === 0 ? [] : [{ ...outcome, fails: false, more: false }];
   };
-  return (collections: Both<readonly string[]>): readonly Outcome[] => {
+  return (collections: BeforeAfter<readonly string[]>): readonly PillarComparison[] => {
     const key = collections.join(';');
     if (!cache.has(key)) cache.set(key, compare(collections));
     return cache.get(key) ?? [];

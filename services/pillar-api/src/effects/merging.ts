@@ -1,27 +1,30 @@
-import { ColonnadeError, MERGE_OPTIONS } from '@colonnade/contracts';
+import { ColonnadeError, MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
-  createResolver,
-  type Fault,
-  isHidden,
+  createOutlineResolver,
+  isHiddenKey,
   type LayeredKey,
-  layeredKeys,
+  type MarkerProblem,
   mergeScopes,
   mergeValues,
-  type Resolution,
+  type OutlineResolution,
+  toLayeredKeys,
 } from '@colonnade/merge';
 import type { Value, ValueObject } from '@colonnade/value';
 
-export type Scope = ReadonlyMap<string, PillarRecord>;
-export type Convert = (layer: PillarRecord) => PillarRecord;
+export type ScopePillars = ReadonlyMap<string, PillarRecord>;
+export type LayerConverter = (layer: PillarRecord) => PillarRecord;
 
 /** The pillar of one minion, merged name by name and without decrypting. */
-export type Merging = {
+export type PillarMerge = {
   find(name: string): LayeredKey | undefined;
   /** `value` is undefined if the minion does not get the name. */
-  resolve(name: string, includeHidden: boolean): { value: Resolution | undefined; faults: readonly Fault[] };
+  resolve(
+    name: string,
+    includeHidden: boolean,
+  ): { value: OutlineResolution | undefined; faults: readonly MarkerProblem[] };
   /** Resolves a name with a placeholder for each missing grain. Other broken references become null. */
-  suppose(name: string): Resolution | undefined;
+  suppose(name: string): OutlineResolution | undefined;
   /** Whether the merge has hit the error limit and stopped looking for more. */
   hasGivenUp(): boolean;
 };
@@ -44,19 +47,21 @@ function toFactPlaceholder(fact: string): string {
  * grains are given, references to them remain placeholders.
  * @param convert replaces each layer before it is merged
  */
-export function createMerger(convert?: Convert): (scopes: readonly Scope[], grains?: ValueObject) => Merging {
+export function createMerger(
+  convert?: LayerConverter,
+): (scopes: readonly ScopePillars[], grains?: ValueObject) => PillarMerge {
   const mergePlain = createPlainMerger();
   const start = (
-    scopes: readonly Scope[],
+    scopes: readonly ScopePillars[],
     grains: ValueObject = NO_GRAINS,
     supposesGrains = grains === NO_GRAINS,
-  ): Merging => {
+  ): PillarMerge => {
     const keys = new Map<string, LayeredKey | undefined>();
     const find = (name: string) => {
-      if (!keys.has(name)) keys.set(name, layersOf(scopes, name, convert));
+      if (!keys.has(name)) keys.set(name, findLayers(scopes, name, convert));
       return keys.get(name);
     };
-    const resolver = createResolver(find, {
+    const resolver = createOutlineResolver(find, {
       facts: FACT_PLACEHOLDERS,
       grains,
       supposesGrains,
@@ -64,9 +69,9 @@ export function createMerger(convert?: Convert): (scopes: readonly Scope[], grai
       showsStops: true,
       mostFaults: MAX_PROBLEMS,
     });
-    const resolve: Merging['resolve'] = (name, includeHidden) => {
+    const resolve: PillarMerge['resolve'] = (name, includeHidden) => {
       const key = find(name);
-      if (key === undefined || (!includeHidden && isHidden(key))) return { value: undefined, faults: [] };
+      if (key === undefined || (!includeHidden && isHiddenKey(key))) return { value: undefined, faults: [] };
       if (!key.layers.some(({ isSecret }) => isSecret))
         return { value: { value: mergePlain(key), isSecret: false, isMarked: false }, faults: [] };
       const previousCount = resolver.faults.length;
@@ -94,9 +99,15 @@ export function createMerger(convert?: Convert): (scopes: readonly Scope[], grai
   return start;
 }
 
-export function layersOf(scopes: readonly Scope[], name: string, convert?: Convert): LayeredKey | undefined {
-  const records = scopes.flatMap((scope) => [scope.get(name) ?? [], scope.get(MERGE_OPTIONS) ?? []].flat());
-  return layeredKeys(mergeScopes([name], () => (convert ? records.map(convert) : records)))[0];
+export function findLayers(
+  scopes: readonly ScopePillars[],
+  name: string,
+  convert?: LayerConverter,
+): LayeredKey | undefined {
+  const records = scopes.flatMap((scope) =>
+    [scope.get(name) ?? [], scope.get(MERGE_OPTIONS_PILLAR) ?? []].flat(),
+  );
+  return toLayeredKeys(mergeScopes([name], () => (convert ? records.map(convert) : records)))[0];
 }
 
 /** Merges each distinct list of shared layers once, then merges the minion's own layer on top. */

@@ -1,38 +1,42 @@
 import { randomUUID } from 'node:crypto';
-import { ColonnadeError, type Misfit, nameScope } from '@colonnade/contracts';
+import { ColonnadeError, formatFileScope, type SchemaViolationRow } from '@colonnade/contracts';
 import type { SchemaDraft } from '@colonnade/estate-store';
-import { type Facts, factsOf } from '@colonnade/merge';
-import { showPath } from '@colonnade/value/outline';
-import { keyOf } from '../minions/reach.ts';
-import type { Case } from '../schemas/new-faults.ts';
-import type { Schemas } from '../schemas/schemas.ts';
-import type { Fault } from '../schemas/validator.ts';
-import type { Outcome, Trial } from './compare.ts';
-import { instanceOf } from './instance.ts';
-import type { Minion } from './mutated.ts';
-import { scopeOfSchema } from './read-schemas.ts';
-import { stepsOf } from './rows.ts';
-import type { Tally } from './tally.ts';
+import { buildMinionFacts, type MinionFacts } from '@colonnade/merge';
+import { describeFieldPath } from '@colonnade/value/outline';
+import { formatMinionKey } from '../minions/reach.ts';
+import type { ValidationCase } from '../schemas/new-faults.ts';
+import type { SchemaEngine } from '../schemas/schemas.ts';
+import type { SchemaViolation } from '../schemas/validator.ts';
+import type { PillarComparison, SchemaCheck } from './compare.ts';
+import { toSchemaInstance } from './instance.ts';
+import type { MinionMemberships } from './mutated.ts';
+import { getSchemaScope } from './read-schemas.ts';
+import { pointerToSteps } from './rows.ts';
+import type { EffectsTally } from './tally.ts';
 
 // Finds new schema violations in merged values. The comparison selects the values to validate.
 
-export type SchemaRunner = Pick<Schemas, 'newFaultsOf'>;
+export type SchemaRunner = Pick<SchemaEngine, 'newFaultsOf'>;
 
-export type Found = Pick<Misfit, 'name' | 'path' | 'reason' | 'scope'>;
-type PendingCase = { trial: Trial; one: Case };
+export type PillarViolation = Pick<SchemaViolationRow, 'name' | 'path' | 'reason' | 'scope'>;
+type PendingCase = { trial: SchemaCheck; one: ValidationCase };
 
 /** Each request to the schema thread gets one second regardless of its size, so batches must stay small. */
 const BATCH_CHARS = 256 * 1024;
-const MISSING: Fault = { path: '', message: 'is required, but missing' };
+const MISSING: SchemaViolation = { path: '', message: 'is required, but missing' };
 
 /** Collects the trials of several minions and runs them in batches. */
-export function createJudge(runner: SchemaRunner | undefined, tally: Tally, pause: () => Promise<void>) {
+export function createBatchValidator(
+  runner: SchemaRunner | undefined,
+  tally: EffectsTally,
+  pause: () => Promise<void>,
+) {
   const caller = randomUUID();
-  let violationsByCheck = new WeakMap<Trial, readonly Found[]>();
-  let pending: { minion: Minion | undefined; outcomes: readonly Outcome[] }[] = [];
+  let violationsByCheck = new WeakMap<SchemaCheck, readonly PillarViolation[]>();
+  let pending: { minion: MinionMemberships | undefined; outcomes: readonly PillarComparison[] }[] = [];
 
   /** @returns the case for the schema thread to validate, if any */
-  function prepare(check: Trial, facts: Facts | undefined): Case | undefined {
+  function prepare(check: SchemaCheck, facts: MinionFacts | undefined): ValidationCase | undefined {
     const { schemas, values, hasMarkers } = check;
     const [before, after] = values;
     // A new minion may get the missing keys from its own pillars.
@@ -41,8 +45,8 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
     const isMissing = after === undefined && schemas[1].isRequired && !isPartial && !wasMissing;
     violationsByCheck.set(check, isMissing ? [toPillarViolation(check, MISSING)] : []);
     if (after === undefined) return undefined;
-    const previousInstance = schemas[0] && before && instanceOf(before, hasMarkers, facts);
-    return { after: instanceOf(after, hasMarkers, facts), before: previousInstance, isPartial };
+    const previousInstance = schemas[0] && before && toSchemaInstance(before, hasMarkers, facts);
+    return { after: toSchemaInstance(after, hasMarkers, facts), before: previousInstance, isPartial };
   }
 
   async function validateBatch(batch: readonly PendingCase[]): Promise<void> {
@@ -68,7 +72,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
       for (const check of outcomes.flatMap(({ trials }) => trials)) {
         const validationCase = violationsByCheck.has(check)
           ? undefined
-          : prepare(check, minion && factsOf(minion.master, minion.id));
+          : prepare(check, minion && buildMinionFacts(minion.master, minion.id));
         if (validationCase === undefined) continue;
         const key = `${check.schemas[0] === undefined} ${check.schemas[1].id}`;
         const batch = batches.get(key) ?? { asked: [], chars: 0 };
@@ -85,20 +89,25 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
   }
 
   /** Tallies a minion's violations. For other environments, it counts only the violations that `auto` doesn't have. */
-  function count(minion: Minion | undefined, outcomes: readonly Outcome[]): void {
+  function count(minion: MinionMemberships | undefined, outcomes: readonly PillarComparison[]): void {
     const inAuto = new Set<string>();
     for (const { env, trials } of outcomes)
       for (const violation of trials.flatMap((check) => violationsByCheck.get(check) ?? [])) {
         const key = Object.values(violation).join('\0');
         if (!inAuto.has(key))
-          tally.addMisfit(minion === undefined ? 'new' : { minion: keyOf(minion) }, key, violation, env);
+          tally.addMisfit(
+            minion === undefined ? 'new' : { minion: formatMinionKey(minion) },
+            key,
+            violation,
+            env,
+          );
         if (env === undefined) inAuto.add(key);
       }
   }
 
   /**
    * Counts the violations for the minions added since the last call.
-   * @throws ColonnadeError as for `Schemas`
+   * @throws ColonnadeError as for `SchemaEngine`
    */
   async function flush(): Promise<void> {
     await validatePending();
@@ -106,7 +115,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
     pending = [];
   }
 
-  function add(minion: Minion | undefined, outcomes: readonly Outcome[]): void {
+  function add(minion: MinionMemberships | undefined, outcomes: readonly PillarComparison[]): void {
     if (outcomes.some(({ trials }) => trials.length > 0)) pending.push({ minion, outcomes });
   }
 
@@ -114,7 +123,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
     add,
     flush,
     /** Validates a new minion, then clears the cached results, because existing minions are validated more strictly. */
-    async judgeNew(outcomes: readonly Outcome[]): Promise<void> {
+    async judgeNew(outcomes: readonly PillarComparison[]): Promise<void> {
       add(undefined, outcomes);
       await flush();
       violationsByCheck = new WeakMap();
@@ -123,17 +132,17 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
 }
 
 function toPillarViolation(
-  { schemas: [, schema], values: [, after] }: Trial,
-  { path, message }: Fault,
-): Found {
+  { schemas: [, schema], values: [, after] }: SchemaCheck,
+  { path, message }: SchemaViolation,
+): PillarViolation {
   const { name } = schema;
-  const scope = nameScope(scopeOfSchema(schema));
-  return { name, path: showPath(stepsOf(path, after?.value), name), reason: message, scope };
+  const scope = formatFileScope(getSchemaScope(schema));
+  return { name, path: describeFieldPath(pointerToSteps(path, after?.value), name), reason: message, scope };
 }
 
 function withSchemaLocation(error: unknown, schema: SchemaDraft): unknown {
   if (!(error instanceof ColonnadeError) || error.code !== 'unprocessable') return error;
-  const location = `the schema of ${showPath([], schema.name)} in ${nameScope(scopeOfSchema(schema))}`;
+  const location = `the schema of ${describeFieldPath([], schema.name)} in ${formatFileScope(getSchemaScope(schema))}`;
   const reason = error.message.replace(/^schema: /u, '');
   return new ColonnadeError('unprocessable', `${location} cannot be checked: ${reason}; simplify it`, {
     cause: error,

@@ -1,20 +1,22 @@
-import { defaultStrategyIn, hasOutline, hasWrittenOutline, MERGE_OPTIONS } from '@colonnade/contracts';
+import { findDefaultStrategy, hasOutline, hasUserOutline, MERGE_OPTIONS_PILLAR } from '@colonnade/contracts';
 import {
   type CollectionRecord,
+  getExplicitCollections,
   joinMemberships,
   type MinionRecord,
   type Mutation,
-  namedCollections,
   type PillarDraft,
   type PillarRecord,
 } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { type CollectionIndex, indexCollections } from '../estate/collection-index.ts';
-import { keyOf } from '../minions/reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 
 // Computes what the store would contain after a set of mutations. Only the store decides whether they are allowed.
 
-export type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections' | 'byRule'> & { tick?: number };
+export type MinionMemberships = Pick<MinionRecord, 'master' | 'id' | 'collections' | 'byRule'> & {
+  tick?: number;
+};
 
 /** The collections, and the environments of each master. */
 export type Fleet = CollectionIndex & { envs: ReadonlyMap<string, readonly string[]> };
@@ -25,18 +27,18 @@ export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
 const PLACEHOLDER_METADATA = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
 /** The stored pillar that a mutation changes, if any. */
-export function pidOf(mutation: Mutation): string | undefined {
+export function getExistingPid(mutation: Mutation): string | undefined {
   if (mutation.kind === 'pillar.restore') return mutation.record.pid;
   return 'pid' in mutation && mutation.kind !== 'pillar.purgeHistory' ? mutation.pid : undefined;
 }
 
-/** Like `pidOf`, but includes new pillars. */
-export function writtenPidOf(mutation: Mutation): string | undefined {
-  return mutation.kind === 'pillar.create' ? mutation.record.pid : pidOf(mutation);
+/** Like `getExistingPid`, but includes new pillars. */
+export function getWrittenPid(mutation: Mutation): string | undefined {
+  return mutation.kind === 'pillar.create' ? mutation.record.pid : getExistingPid(mutation);
 }
 
 /** The value that a mutation gives a pillar, or null. */
-export function newValueOf(mutation: Mutation): Value {
+export function getNewValue(mutation: Mutation): Value {
   if (mutation.kind === 'pillar.create' || mutation.kind === 'pillar.restore') return mutation.record.value;
   return mutation.kind === 'pillar.update' || mutation.kind === 'pillar.move' ? mutation.value : null;
 }
@@ -50,23 +52,25 @@ export function withFinalValue<M extends Mutation>(mutation: M, value: Value): M
 }
 
 /** The minion that a mutation changes, as `master/id`. */
-export function minionKeyOf(mutation: Mutation): string | undefined {
-  if (mutation.kind === 'minion.put') return keyOf(mutation.record);
-  return mutation.kind === 'minion.ruled' || mutation.kind === 'minion.delete' ? keyOf(mutation) : undefined;
+export function getMutatedMinionKey(mutation: Mutation): string | undefined {
+  if (mutation.kind === 'minion.put') return formatMinionKey(mutation.record);
+  return mutation.kind === 'minion.ruled' || mutation.kind === 'minion.delete'
+    ? formatMinionKey(mutation)
+    : undefined;
 }
 
 /**
  * Excludes task and template pillars, and per-minion generated values.
  * @param stored keyed by pid
  */
-export function mutatePillars(
+export function computePillarChanges(
   mutations: readonly Mutation[],
   stored: ReadonlyMap<string, PillarRecord>,
 ): PillarChanges {
   const changes: PillarChanges = { removed: [], added: [] };
   for (const mutation of mutations) {
-    const before = stored.get(pidOf(mutation) ?? '');
-    const after = pillarAfter(mutation, before);
+    const before = stored.get(getExistingPid(mutation) ?? '');
+    const after = computePillarAfter(mutation, before);
     if (before !== undefined && reachesMinions(before)) changes.removed.push(before);
     if (after !== undefined && reachesMinions(after))
       changes.added.push({ ...PLACEHOLDER_METADATA, ...after });
@@ -74,7 +78,10 @@ export function mutatePillars(
   return changes;
 }
 
-export function pillarAfter(mutation: Mutation, before: PillarRecord | undefined): PillarDraft | undefined {
+export function computePillarAfter(
+  mutation: Mutation,
+  before: PillarRecord | undefined,
+): PillarDraft | undefined {
   switch (mutation.kind) {
     case 'pillar.create':
     case 'pillar.restore':
@@ -97,7 +104,7 @@ export function pillarAfter(mutation: Mutation, before: PillarRecord | undefined
 
 /** Whether a user wrote this pillar in a scope that minions receive outside a task. */
 export function reachesMinions({ tgtType, value }: PillarDraft): boolean {
-  return tgtType !== 'task' && tgtType !== 'task_tpl' && (!hasOutline(value) || hasWrittenOutline(value));
+  return tgtType !== 'task' && tgtType !== 'task_tpl' && (!hasOutline(value) || hasUserOutline(value));
 }
 
 /** Stands for all names. No pillar has a tab in its name. */
@@ -107,33 +114,33 @@ export const EVERY_NAME = '\tevery';
  * Returns the names whose merged values depend directly on these pillars. Merge options affect the names they list, and
  * `EVERY_NAME` if they set a default.
  */
-export function namesOf(pillars: Iterable<Pick<PillarRecord, 'name' | 'value'>>): string[] {
+export function listAffectedNames(pillars: Iterable<Pick<PillarRecord, 'name' | 'value'>>): string[] {
   return [...pillars].flatMap(({ name, value }) => {
-    if (name !== MERGE_OPTIONS) return name;
+    if (name !== MERGE_OPTIONS_PILLAR) return name;
     const listedNames = Object.keys(isMapping(value) ? value : {});
-    return defaultStrategyIn(value) === undefined ? listedNames : [...listedNames, EVERY_NAME];
+    return findDefaultStrategy(value) === undefined ? listedNames : [...listedNames, EVERY_NAME];
   });
 }
 
-export function mutateFleet(mutations: readonly Mutation[], before: Fleet): Fleet {
+export function computeFleetAfter(mutations: readonly Mutation[], before: Fleet): Fleet {
   const envs = new Map(before.envs);
   for (const mutation of mutations)
     if (mutation.kind === 'master.put') envs.set(mutation.record.id, mutation.record.envs);
-  const changed = mutateCollections(mutations, before.collections);
+  const changed = computeCollectionChanges(mutations, before.collections);
   if (changed.size === 0) return { ...before, envs };
   const collections = [...new Map([...before.collections, ...changed]).values()];
   return { ...indexCollections(collections.filter((collection) => collection !== undefined)), envs };
 }
 
 /** Returns the changed collections by ID. Deleted collections map to undefined. */
-export function mutateCollections(
+export function computeCollectionChanges(
   mutations: readonly Mutation[],
   stored: Fleet['collections'],
 ): Map<string, CollectionRecord | undefined> {
   const changed = new Map<string, CollectionRecord | undefined>();
   for (const mutation of mutations.filter(isCollectionMutation)) {
     const { id } = mutation.kind === 'collection.put' ? mutation.record : mutation;
-    changed.set(id, collectionAfter(mutation, (changed.has(id) ? changed : stored).get(id)));
+    changed.set(id, computeCollectionAfter(mutation, (changed.has(id) ? changed : stored).get(id)));
   }
   return changed;
 }
@@ -144,7 +151,7 @@ function isCollectionMutation(mutation: Mutation): mutation is CollectionMutatio
   return mutation.kind.startsWith('collection.');
 }
 
-export function collectionAfter(
+export function computeCollectionAfter(
   mutation: CollectionMutation,
   before: CollectionRecord | undefined,
 ): CollectionRecord | undefined {
@@ -155,26 +162,29 @@ export function collectionAfter(
 }
 
 /** Returns the changed minions, keyed by `master/id`. Deleted minions map to undefined. */
-export function mutateMinions(
+export function computeMinionChanges(
   mutations: readonly Mutation[],
-  stored: ReadonlyMap<string, Minion | undefined>,
-): Map<string, Minion | undefined> {
-  const changed = new Map<string, Minion | undefined>();
+  stored: ReadonlyMap<string, MinionMemberships | undefined>,
+): Map<string, MinionMemberships | undefined> {
+  const changed = new Map<string, MinionMemberships | undefined>();
   for (const mutation of mutations) {
-    const key = minionKeyOf(mutation);
+    const key = getMutatedMinionKey(mutation);
     if (key === undefined) continue;
     const before = changed.get(key) ?? stored.get(key);
-    changed.set(key, minionAfter(mutation, before));
+    changed.set(key, computeMinionAfter(mutation, before));
   }
   return changed;
 }
 
-export function minionAfter(mutation: Mutation, before: Minion | undefined): Minion | undefined {
+export function computeMinionAfter(
+  mutation: Mutation,
+  before: MinionMemberships | undefined,
+): MinionMemberships | undefined {
   if (mutation.kind === 'minion.put') {
     const { master, id, collections } = mutation.record;
     return { master, id, ...joinMemberships(collections, mutation.byRule ?? before?.byRule ?? []) };
   }
   if (mutation.kind !== 'minion.ruled' || before === undefined) return undefined;
   const { master, id, collections } = mutation;
-  return { master, id, ...joinMemberships(namedCollections(before), collections) };
+  return { master, id, ...joinMemberships(getExplicitCollections(before), collections) };
 }

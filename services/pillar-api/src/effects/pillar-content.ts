@@ -1,15 +1,15 @@
 import { readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { outlineOf } from '@colonnade/value/outline';
-import { targetsOf } from './graph.ts';
+import { valueToOutline } from '@colonnade/value/outline';
+import { findReferenceTargets } from './graph.ts';
 
 /** Returns the pillar as an outline, or undefined if it is a whole secret or cannot be read. */
-export function contentOf(pillar: PillarRecord): Value | undefined {
-  if (!pillar.isSecret) return outlineOf(pillar.value);
-  return targetsOf(pillar) && readOutline(pillar.value)?.value;
+export function getPillarContent(pillar: PillarRecord): Value | undefined {
+  if (!pillar.isSecret) return valueToOutline(pillar.value);
+  return findReferenceTargets(pillar) && readOutline(pillar.value)?.value;
 }
 
-export function placeOf({ tgtType, tgtId, pillarenv }: PillarRecord): string {
+export function describePillarScope({ tgtType, tgtId, pillarenv }: PillarRecord): string {
   return tgtType === 'collection' || tgtType === 'minion' ? `${tgtType} ${tgtId}` : pillarenv;
 }

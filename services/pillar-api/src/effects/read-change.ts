@@ -1,35 +1,35 @@
-import { collectionEnv, isWholeSecret, MERGE_OPTIONS, parseEnv } from '@colonnade/contracts';
+import { collectionEnv, isWholeSecret, MERGE_OPTIONS_PILLAR, parseEnv } from '@colonnade/contracts';
 import type { EstateView, Mutation, PickReads, PillarRecord } from '@colonnade/estate-store';
-import { BASE_ENV, grainsOf } from '@colonnade/merge';
+import { BASE_ENV, getInventoryGrains } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
-import { keyOf } from '../minions/reach.ts';
-import type { Both } from './compare.ts';
-import { GRAINS } from './graph.ts';
-import type { Scope } from './merging.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import type { BeforeAfter } from './compare.ts';
+import { GRAINS_TARGET } from './graph.ts';
+import type { ScopePillars } from './merging.ts';
 import {
+  computeCollectionChanges,
+  computeFleetAfter,
+  computeMinionChanges,
+  computePillarChanges,
   EVERY_NAME,
   type Fleet,
-  type Minion,
-  minionKeyOf,
-  mutateCollections,
-  mutateFleet,
-  mutateMinions,
-  mutatePillars,
-  namesOf,
+  getExistingPid,
+  getMutatedMinionKey,
+  listAffectedNames,
+  type MinionMemberships,
   type PillarChanges,
-  pidOf,
 } from './mutated.ts';
-import { inPieces } from './pieces.ts';
+import { batchKeys } from './pieces.ts';
 
 /** The changes that a set of mutations makes to one snapshot of the estate. */
-export type EstateChange = {
+export type EstateDiff = {
   pillars: PillarChanges;
   /** Maps each whole secret that only moves, as it will be stored, to a copy with its earlier ciphertext. */
   reencrypted: ReadonlyMap<PillarRecord, PillarRecord>;
-  fleets: Both<Fleet>;
+  fleets: BeforeAfter<Fleet>;
   /** The changed minions before and after, keyed by `master/id`. */
-  minions: Both<ReadonlyMap<string, Minion | undefined>>;
+  minions: BeforeAfter<ReadonlyMap<string, MinionMemberships | undefined>>;
   /** The grains in the new inventories, keyed by `master/id`. */
   grains: ReadonlyMap<string, ValueObject>;
   /** Whether a collection's ancestors or a master's environments change. */
@@ -45,33 +45,35 @@ const MAX_NAMES_PER_QUERY = 50;
  * Reads the stored pillars that the mutations change, keyed by pid.
  * @param preloaded pillars that need not be read again
  */
-export async function readStored(
+export async function readStoredPillars(
   store: Pick<PickReads, 'pickPillars'>,
   mutations: readonly Mutation[],
   preloaded: readonly PillarRecord[] = [],
 ): Promise<Map<string, PillarRecord>> {
   const stored = new Map(preloaded.map((pillar) => [pillar.pid, pillar]));
-  const unread = mutations.flatMap((mutation) => pidOf(mutation) ?? []).filter((pid) => !stored.has(pid));
-  for await (const pid of inPieces(unread))
+  const unread = mutations
+    .flatMap((mutation) => getExistingPid(mutation) ?? [])
+    .filter((pid) => !stored.has(pid));
+  for await (const pid of batchKeys(unread))
     for (const pillar of await store.pickPillars({ pid })) stored.set(pillar.pid, pillar);
   return stored;
 }
 
-export async function readChange(view: EstateView, mutations: readonly Mutation[]): Promise<EstateChange> {
-  const pillars = mutatePillars(mutations, await readStored(view, mutations));
+export async function readEstateDiff(view: EstateView, mutations: readonly Mutation[]): Promise<EstateDiff> {
+  const pillars = computePillarChanges(mutations, await readStoredPillars(view, mutations));
   const masters = (await Array.fromAsync(view.pages('masters'))).flat();
   const fleet = {
     ...indexCollections(await view.listCollections()),
     envs: new Map(masters.map(({ id, envs }) => [id, envs])),
   };
-  const fleets = [fleet, mutateFleet(mutations, fleet)] as const;
+  const fleets = [fleet, computeFleetAfter(mutations, fleet)] as const;
   const stored = await readMinions(
     view,
-    mutations.flatMap((mutation) => minionKeyOf(mutation) ?? []),
+    mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
   );
-  const minions = [stored, mutateMinions(mutations, stored)] as const;
+  const minions = [stored, computeMinionChanges(mutations, stored)] as const;
 
-  const moved = [...mutateCollections(mutations, fleet.collections)].flatMap(([id, after]) => {
+  const moved = [...computeCollectionChanges(mutations, fleet.collections)].flatMap(([id, after]) => {
     const before = fleet.collections.get(id);
     return before === undefined || before.parentId === after?.parentId ? [] : id;
   });
@@ -83,19 +85,21 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
     return after === undefined || lists[0]?.join() === lists[1]?.join() ? [] : lists.flat();
   });
   const branches = listBranchScopes(fleets, [...moved, ...joined]);
-  const names = new Set(namesOf([...pillars.removed, ...pillars.added]));
+  const names = new Set(listAffectedNames([...pillars.removed, ...pillars.added]));
   const addNamesIn = async (scopes: ReadonlySet<string>) => {
-    for await (const pillarenv of inPieces(scopes))
-      for (const name of namesOf(await view.pickPillars({ pillarenv }))) names.add(name);
+    for await (const pillarenv of batchKeys(scopes))
+      for (const name of listAffectedNames(await view.pickPillars({ pillarenv }))) names.add(name);
   };
   await addNamesIn(new Set([...branches, ...envs]));
   // A strategy matters only for a name with several layers, and at most one of those is a minion's own.
-  if (names.has(EVERY_NAME)) await addNamesIn(sharedScopesOf(fleets));
+  if (names.has(EVERY_NAME)) await addNamesIn(collectSharedScopes(fleets));
   const inventories = mutations.flatMap((mutation) =>
     mutation.kind === 'inventory.put' ? mutation.record : [],
   );
-  const grains = new Map(inventories.map((inventory) => [keyOf(inventory), grainsOf(inventory)]));
-  if (grains.size > 0) names.add(GRAINS);
+  const grains = new Map(
+    inventories.map((inventory) => [formatMinionKey(inventory), getInventoryGrains(inventory)]),
+  );
+  if (grains.size > 0) names.add(GRAINS_TARGET);
   const movesScopes = moved.length + envs.length > 0;
   const reencrypted = findReencrypted(mutations, pillars);
   return { pillars, reencrypted, fleets, minions, grains, movesScopes, names: [...names] };
@@ -106,7 +110,7 @@ function findReencrypted(mutations: readonly Mutation[], { removed, added }: Pil
   const moves = mutations.filter(
     (mutation) => mutation.kind === 'pillar.move' && mutation.isSecret === undefined,
   );
-  const pids = new Set(moves.map(pidOf));
+  const pids = new Set(moves.map(getExistingPid));
   const previousValues = new Map(
     removed
       .filter((pillar) => pids.has(pillar.pid) && isWholeSecret(pillar))
@@ -123,9 +127,9 @@ function findReencrypted(mutations: readonly Mutation[], { removed, added }: Pil
 export async function readMinions(
   view: Pick<PickReads, 'pickMinions'>,
   keys: Iterable<string>,
-): Promise<Map<string, Minion | undefined>> {
-  const minions = new Map<string, Minion | undefined>();
-  for await (const batch of inPieces(keys))
+): Promise<Map<string, MinionMemberships | undefined>> {
+  const minions = new Map<string, MinionMemberships | undefined>();
+  for await (const batch of batchKeys(keys))
     for (const [key, minion] of await view.pickMinions(batch)) minions.set(key, minion);
   return minions;
 }
@@ -133,13 +137,13 @@ export async function readMinions(
 export async function readGrains(
   view: Pick<PickReads, 'pickInventories'>,
   keys: Iterable<string>,
-  change: EstateChange,
-): Promise<Map<string, Both<ValueObject>>> {
-  const grains = new Map<string, Both<ValueObject>>();
-  for await (const batch of inPieces(keys)) {
+  change: EstateDiff,
+): Promise<Map<string, BeforeAfter<ValueObject>>> {
+  const grains = new Map<string, BeforeAfter<ValueObject>>();
+  for await (const batch of batchKeys(keys)) {
     const inventories = await view.pickInventories(batch);
     for (const key of batch) {
-      const stored = grainsOf(inventories.get(key));
+      const stored = getInventoryGrains(inventories.get(key));
       grains.set(key, [stored, change.grains.get(key) ?? stored]);
     }
   }
@@ -150,7 +154,7 @@ export async function readGrains(
  * Returns `base`, the environments, and the branches of these collections, from both before and after the change.
  * @param ids all collections by default
  */
-export function sharedScopesOf(fleets: Both<Fleet>, ids?: Iterable<string>): Set<string> {
+export function collectSharedScopes(fleets: BeforeAfter<Fleet>, ids?: Iterable<string>): Set<string> {
   const envs = fleets.flatMap((fleet) => [...fleet.envs.values()].flat());
   const branches = listBranchScopes(
     fleets,
@@ -160,17 +164,17 @@ export function sharedScopesOf(fleets: Both<Fleet>, ids?: Iterable<string>): Set
 }
 
 /** Returns those of the scopes that are `base`, an environment or a collection, before or after the change. */
-export function keepShared(fleets: Both<Fleet>, scopes: Iterable<string>): string[] {
+export function filterSharedScopes(fleets: BeforeAfter<Fleet>, scopes: Iterable<string>): string[] {
   const distinct = [...new Set(scopes)];
-  const shared = sharedScopesOf(fleets, collectionsIn(distinct));
+  const shared = collectSharedScopes(fleets, extractCollectionIds(distinct));
   return distinct.filter((scope) => shared.has(scope));
 }
 
-export function collectionsIn(scopes: readonly string[]): string[] {
+export function extractCollectionIds(scopes: readonly string[]): string[] {
   return scopes.map(parseEnv).flatMap((env) => (env.kind === 'collection' ? env.collectionId : []));
 }
 
-function listBranchScopes(fleets: Both<Fleet>, ids: Iterable<string>): string[] {
+function listBranchScopes(fleets: BeforeAfter<Fleet>, ids: Iterable<string>): string[] {
   const distinct = [...new Set(ids)];
   return fleets.flatMap(({ tree }) =>
     distinct.flatMap(tree.branch).map((id) => collectionEnv(id, tree.get(id)?.owner)),
@@ -185,20 +189,21 @@ export function createScopeReader(
   names: ReadonlySet<string>,
   { removed, added }: PillarChanges,
 ) {
-  const namesToRead = new Set(names).add(MERGE_OPTIONS);
+  const namesToRead = new Set(names).add(MERGE_OPTIONS_PILLAR);
   const name = namesToRead.size > MAX_NAMES_PER_QUERY ? undefined : [...namesToRead];
   const removedPids = new Set(removed.map(({ pid }) => pid));
   const addedByScope = Map.groupBy(added, ({ pillarenv }) => pillarenv);
-  const groupByScope = (pillars: readonly PillarRecord[]): Map<string, Scope> => {
+  const groupByScope = (pillars: readonly PillarRecord[]): Map<string, ScopePillars> => {
     const scopes = new Map<string, Map<string, PillarRecord>>();
     for (const pillar of pillars)
       if (namesToRead.has(pillar.name))
         scopes.set(pillar.pillarenv, (scopes.get(pillar.pillarenv) ?? new Map()).set(pillar.name, pillar));
     return scopes;
   };
-  return async (scopes: readonly string[]): Promise<Both<ReadonlyMap<string, Scope>>> => {
+  return async (scopes: readonly string[]): Promise<BeforeAfter<ReadonlyMap<string, ScopePillars>>> => {
     const batches: (readonly PillarRecord[])[] = [];
-    for await (const pillarenv of inPieces(scopes)) batches.push(await view.pickPillars({ pillarenv, name }));
+    for await (const pillarenv of batchKeys(scopes))
+      batches.push(await view.pickPillars({ pillarenv, name }));
     const stored = batches.flat();
     const remaining = stored.filter(({ pid }) => !removedPids.has(pid));
     return [

@@ -1,14 +1,14 @@
-import { collectionEnv, type FileScope, type SchemaPlace } from '@colonnade/contracts';
+import { collectionEnv, type FileScope, type SchemaTarget } from '@colonnade/contracts';
 import type { EstateView, Mutation, SchemaDraft } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
-import { type Both, both } from './compare.ts';
+import { type BeforeAfter, mapBeforeAfter } from './compare.ts';
 import type { Fleet } from './mutated.ts';
-import type { EstateChange } from './read-change.ts';
+import type { EstateDiff } from './read-change.ts';
 
 /** How a set of mutations affects the estate's schemas. */
 export type SchemaChange = {
   /** Keyed by pillarenv. An unchanged schema is the same object on both sides. */
-  sides: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
+  sides: BeforeAfter<ReadonlyMap<string, readonly SchemaDraft[]>>;
   /** The pillarenvs with a new or changed schema. */
   changed: readonly string[];
   /** The names whose schemas have changed or may now apply to different minions. */
@@ -19,7 +19,7 @@ export type SchemaChange = {
 
 export const NO_SCHEMAS = compareSchemas([[], []], undefined);
 
-export function scopeOfSchema({ collectionId }: Pick<SchemaPlace, 'collectionId'>): FileScope {
+export function getSchemaScope({ collectionId }: Pick<SchemaTarget, 'collectionId'>): FileScope {
   return collectionId === undefined
     ? { kind: 'env', id: BASE_ENV }
     : { kind: 'collection', id: collectionId };
@@ -32,7 +32,7 @@ export async function readSchemas(view: EstateView): Promise<SchemaDraft[]> {
 export async function readSchemaChange(
   view: EstateView,
   mutations: readonly Mutation[],
-  change: EstateChange,
+  change: EstateDiff,
 ): Promise<SchemaChange> {
   const before = await readSchemas(view);
   const after = new Map(before.map((schema) => [schema.id, schema]));
@@ -44,8 +44,8 @@ export async function readSchemaChange(
 }
 
 export function compareSchemas(
-  schemas: Both<readonly SchemaDraft[]>,
-  change: EstateChange | undefined,
+  schemas: BeforeAfter<readonly SchemaDraft[]>,
+  change: EstateDiff | undefined,
 ): SchemaChange {
   const [stored, after] = [new Set(schemas[0]), schemas[1]];
   const written = after.filter((schema) => !stored.has(schema));
@@ -54,7 +54,7 @@ export function compareSchemas(
     ? after.filter(({ collectionId }) => collectionId !== undefined)
     : [];
   return {
-    sides: both(schemas, (drafts, i) =>
+    sides: mapBeforeAfter(schemas, (drafts, i) =>
       Map.groupBy(drafts, (schema) => getSchemaEnv(schema, change?.fleets[i])),
     ),
     changed: written.map((schema) => getSchemaEnv(schema, change?.fleets[1])),

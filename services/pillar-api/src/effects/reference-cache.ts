@@ -1,18 +1,18 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
-import { everyRow } from '../estate/estate.ts';
+import { iterateRows } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { addPillar, createGraph, type Graph } from './graph.ts';
-import { inPieces } from './pieces.ts';
+import { addPillarToGraph, createReferenceGraph, type ReferenceGraph } from './graph.ts';
+import { batchKeys } from './pieces.ts';
 
 type Store = Pick<EstateStore, 'snapshot' | 'listOutlines' | 'pickPillars'>;
-type CachedGraph = { clock: Clock; graph: Graph };
+type CachedGraph = { clock: Clock; graph: ReferenceGraph };
 
 /**
  * Returns a graph of all stored references, possibly with stale edges.
  * @throws ColonnadeError `unavailable`
  */
-export type ReferenceCache = () => Promise<Graph>;
+export type ReferenceCache = () => Promise<ReferenceGraph>;
 
 /** Reads all outlines once, and then only those that any process has written since. Edges are never removed. */
 export function createReferenceCache(store: Store): ReferenceCache {
@@ -28,13 +28,13 @@ async function catchUp(store: Store, { clock: since, graph }: CachedGraph): Prom
   const { clock, changed } = await readChanges(store, since);
   if (changed === 'all') return undefined;
   const scopes = changed.flatMap((key) => (key.startsWith('scope:') ? key.slice('scope:'.length) : []));
-  for await (const pillarenv of inPieces(scopes))
+  for await (const pillarenv of batchKeys(scopes))
     for (const pillar of await store.pickPillars({
       pillarenv,
       hasOutline: true,
       tick: { above: since.tick },
     }))
-      addPillar(graph, pillar);
+      addPillarToGraph(graph, pillar);
   return { clock, graph };
 }
 
@@ -55,9 +55,9 @@ function shareNextRun<T>(work: () => Promise<T>): () => Promise<T> {
 
 async function readAll(store: Store): Promise<CachedGraph> {
   const { clock } = await readChanges(store, undefined);
-  const graph = createGraph();
+  const graph = createReferenceGraph();
   const readPage: Store['listOutlines'] = (page) => setImmediate().then(() => store.listOutlines(page));
-  for await (const pillar of everyRow(readPage)) addPillar(graph, pillar);
+  for await (const pillar of iterateRows(readPage)) addPillarToGraph(graph, pillar);
   return { clock, graph };
 }
 

@@ -1,8 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { type Referrer, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
-import { markersIn, referencesOf, writePath, writeReference } from '@colonnade/value/outline';
-import { targetsOf } from './graph.ts';
+import {
+  formatFieldPath,
+  formatReference,
+  listMarkerReferences,
+  listMarkers,
+} from '@colonnade/value/outline';
+import { findReferenceTargets } from './graph.ts';
 
 const OUTLINES_PER_PAGE = 100;
 const MAX_LISTED_REFERENCES = 100;
@@ -19,7 +24,7 @@ export async function listReferrers(
   do {
     const outlines = await store.listOutlines({ after, limit: OUTLINES_PER_PAGE });
     for (const pillar of outlines.rows) {
-      if (!isVisible(pillar) || !targetsOf(pillar)?.includes(name)) continue;
+      if (!isVisible(pillar) || !findReferenceTargets(pillar)?.includes(name)) continue;
       if (rows.length === page.limit) return { rows, next: rows.at(-1)?.pid };
       rows.push(viewReferrer(pillar, name));
     }
@@ -33,10 +38,10 @@ function viewReferrer(
   { pid, tgtType, tgtId, pillarenv, name, value }: PillarRecord,
   target: string,
 ): Referrer {
-  const references = markersIn(readOutline(value)?.value ?? null).flatMap(({ path, tag, marker }) =>
-    referencesOf(marker)
+  const references = listMarkers(readOutline(value)?.value ?? null).flatMap(({ path, tag, marker }) =>
+    listMarkerReferences(marker)
       .filter((reference) => reference.name === target)
-      .map(({ keys }) => ({ field: writePath(path), tag, to: writeReference(target, keys) })),
+      .map(({ keys }) => ({ field: formatFieldPath(path), tag, to: formatReference(target, keys) })),
   );
   return {
     pid,

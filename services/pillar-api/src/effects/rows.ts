@@ -1,20 +1,26 @@
 import { hash } from 'node:crypto';
-import { type Change, type Effects, SECRET_MASK } from '@colonnade/contracts';
-import { isStandIn, type Resolution } from '@colonnade/merge';
+import { type Effects, SECRET_MASK, type ValueChange } from '@colonnade/contracts';
+import { isSecretStandIn, type OutlineResolution } from '@colonnade/merge';
 import {
-  entriesOf,
   isMapping,
-  objectOf,
-  orderedText,
+  orderedEntries,
+  stringifyOrdered,
+  toOrderedObject,
   type Value,
   type ValueObject,
   valuesIdentical,
 } from '@colonnade/value';
-import { isMarker, outlineOf, plainOf, type Step, writeReference } from '@colonnade/value/outline';
-import { diffValues, everyChange } from '../history/diff.ts';
+import {
+  formatReference,
+  isMarker,
+  outlineToValue,
+  type PathStep,
+  valueToOutline,
+} from '@colonnade/value/outline';
+import { diffValues, iterateChanges } from '../history/diff.ts';
 
 /** A difference in a minion's pillar. Equal differences have the same key. */
-export type Row = {
+export type PillarDiffRow = {
   key: string;
   bytes: number;
   shown: Pick<Effects['changes'][number], 'path' | 'before' | 'after' | 'secret'>;
@@ -27,50 +33,52 @@ const SECRET_PREFIX = '\0secret ';
  * Diffs two merged values of one name. A side is undefined if the minion does not receive the name.
  * @param isExact lists every difference, and tells different secrets apart. Such rows show only their paths
  */
-export function diffName(
+export function diffMergedPillar(
   name: string,
-  before: Resolution | undefined,
-  after: Resolution | undefined,
+  before: OutlineResolution | undefined,
+  after: OutlineResolution | undefined,
   isExact = false,
-): { rows: Row[]; more: boolean } {
+): { rows: PillarDiffRow[]; more: boolean } {
   const [left, right] = [before && toComparable(before), after && toComparable(after)];
   const { changes, more } =
     left === undefined || right === undefined
       ? { changes: left === right ? [] : [{ path: '', before: left, after: right }], more: false }
       : isExact
-        ? { changes: [...everyChange(left, right)], more: false }
+        ? { changes: [...iterateChanges(left, right)], more: false }
         : diffValues(left, right);
   const toRow = isExact ? toExactRow : toMaskedRow;
   return {
-    rows: changes.map((change) => toRow(writeReference(name, stepsOf(change.path, left)), change)),
+    rows: changes.map((change) => toRow(formatReference(name, pointerToSteps(change.path, left)), change)),
     more,
   };
 }
 
-function toComparable({ value, isSecret, isMarked }: Resolution): Value {
-  const outline = isMarked ? value : outlineOf(value);
+function toComparable({ value, isSecret, isMarked }: OutlineResolution): Value {
+  const outline = isMarked ? value : valueToOutline(value);
   return isSecret
-    ? replaceDeep(outline, (part) => (isStandIn(part) ? SECRET_PREFIX + orderedText(part) : undefined))
+    ? replaceDeep(outline, (part) =>
+        isSecretStandIn(part) ? SECRET_PREFIX + stringifyOrdered(part) : undefined,
+      )
     : outline;
 }
 
 /** Secrets are masked before rows are compared, so minions with different secrets share a row. */
-function toMaskedRow(path: string, { before, after }: Pick<Change, 'before' | 'after'>): Row {
+function toMaskedRow(path: string, { before, after }: Pick<ValueChange, 'before' | 'after'>): PillarDiffRow {
   const [hadSecret, hasSecret] = [before, after].map(containsSecret);
-  const shown: Row['shown'] = { path };
+  const shown: PillarDiffRow['shown'] = { path };
   if (before !== undefined) shown.before = maskPreviousValue(before, after);
   if (after !== undefined) shown.after = maskSecrets(after);
   // Two mappings share a row only if their keys were reordered. A field that also changed has a row of its own.
   const isReordered = hasFields(before) && hasFields(after);
   if ((hadSecret || hasSecret) && !isReordered)
     shown.secret = hadSecret && hasSecret ? 'changed' : hasSecret ? 'gained' : 'lost';
-  const text = orderedText(objectOf(Object.entries(shown) as [string, Value][]));
+  const text = stringifyOrdered(toOrderedObject(Object.entries(shown) as [string, Value][]));
   return { key: hash('sha256', text), bytes: text.length, shown };
 }
 
-function toExactRow(path: string, { before, after }: Pick<Change, 'before' | 'after'>): Row {
+function toExactRow(path: string, { before, after }: Pick<ValueChange, 'before' | 'after'>): PillarDiffRow {
   const sides = [before, after].map((side) => (side === undefined ? [] : [side]));
-  return { key: hash('sha256', orderedText([path, ...sides])), bytes: 0, shown: { path } };
+  return { key: hash('sha256', stringifyOrdered([path, ...sides])), bytes: 0, shown: { path } };
 }
 
 function isSecretText(value: Value | undefined): boolean {
@@ -85,7 +93,7 @@ function containsSecret(value: Value | undefined): boolean {
 
 function maskSecrets(outline: Value): Value {
   const masked = replaceDeep(outline, (part) => (isSecretText(part) ? SECRET_MASK : undefined));
-  return plainOf(masked) ?? masked;
+  return outlineToValue(masked) ?? masked;
 }
 
 /** Also masks the parts of an old value that may be becoming secret. */
@@ -94,8 +102,8 @@ function maskPreviousValue(before: Value, after: Value | undefined): Value {
     if (current === undefined || !containsSecret(current) || valuesIdentical(previous, current))
       return previous;
     if (!hasFields(previous) || !hasFields(current)) return SECRET_PREFIX;
-    return objectOf(
-      entriesOf(previous).map(([key, part]) => [
+    return toOrderedObject(
+      orderedEntries(previous).map(([key, part]) => [
         key,
         hide(part, Object.hasOwn(current, key) ? current[key] : undefined),
       ]),
@@ -113,7 +121,7 @@ function replaceDeep(value: Value, replacer: (part: Value) => Value | undefined)
   if (replacement !== undefined) return replacement;
   if (Array.isArray(value)) return value.map((item) => replaceDeep(item, replacer));
   return isMapping(value)
-    ? objectOf(entriesOf(value).map(([key, part]) => [key, replaceDeep(part, replacer)]))
+    ? toOrderedObject(orderedEntries(value).map(([key, part]) => [key, replaceDeep(part, replacer)]))
     : value;
 }
 
@@ -121,9 +129,9 @@ function replaceDeep(value: Value, replacer: (part: Value) => Value | undefined)
  * Converts a JSON pointer to path steps. It needs the value, because a pointer doesn't distinguish list indexes from
  * keys.
  */
-export function stepsOf(pointer: string, root: Value | undefined): Step[] {
+export function pointerToSteps(pointer: string, root: Value | undefined): PathStep[] {
   let node = root;
-  const steps: Step[] = [];
+  const steps: PathStep[] = [];
   for (const part of pointer.split('/').slice(1)) {
     const key = part.replaceAll('~1', '/').replaceAll('~0', '~');
     steps.push(Array.isArray(node) ? Number(key) : key);

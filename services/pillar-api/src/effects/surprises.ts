@@ -1,21 +1,21 @@
 // Finds results of a change that are easy to miss: a new value that loses, a reference or mapping that hides
 // another mapping, and a certificate that lasts too long.
 import {
-  MERGE_OPTIONS,
+  formatQuantity,
+  getLongCertificateWarnings,
+  getMergeOptionsWarnings,
+  MERGE_OPTIONS_PILLAR,
   type MergeWarning,
-  quantity,
-  warnAboutMergeOptions,
-  warnOfLongCertificates,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { traceMerge } from '@colonnade/merge';
-import { entriesOf, isMapping, type Value } from '@colonnade/value';
+import { isMapping, orderedEntries, type Value } from '@colonnade/value';
 import { findDifferences } from '@colonnade/value/diff';
-import { findField, isMarker, markersIn, showPath, tagOf } from '@colonnade/value/outline';
-import { createHiddenKeys } from './hidden-keys.ts';
-import { layersOf, type Scope } from './merging.ts';
-import { contentOf, placeOf } from './pillar-content.ts';
-import type { EstateChange } from './read-change.ts';
+import { describeFieldPath, findField, getMarkerTag, isMarker, listMarkers } from '@colonnade/value/outline';
+import { createHiddenKeyFinder } from './hidden-keys.ts';
+import { findLayers, type ScopePillars } from './merging.ts';
+import { describePillarScope, getPillarContent } from './pillar-content.ts';
+import type { EstateDiff } from './read-change.ts';
 
 /** A written pillar that may deserve a warning. */
 type WarningCandidate = {
@@ -34,24 +34,32 @@ type WarningCandidate = {
 const MAX_WARNINGS = 100;
 
 /** @param isSample only some minions are added, which can't show that a value loses for all of them */
-export function createSurprises(change: EstateChange, checksAllPillars = false, isSample = false) {
+export function createMergeWarningFinder(change: EstateDiff, checksAllPillars = false, isSample = false) {
   const { pillars, fleets } = change;
   const { removed, added } = pillars;
-  const hiddenKeys = createHiddenKeys(change);
+  const hiddenKeys = createHiddenKeyFinder(change);
   const previousByPid = new Map(removed.map((pillar) => [pillar.pid, pillar]));
   const candidates = new Map<PillarRecord, WarningCandidate>();
-  for (const pillar of added.filter(({ name }) => name !== MERGE_OPTIONS)) {
+  for (const pillar of added.filter(({ name }) => name !== MERGE_OPTIONS_PILLAR)) {
     const before = previousByPid.get(pillar.pid);
-    const previousReferences = new Set(before && listReferencePaths(before).map((path) => showPath(path)));
-    const references = listReferencePaths(pillar).filter((path) => !previousReferences.has(showPath(path)));
+    const previousReferences = new Set(
+      before && listReferencePaths(before).map((path) => describeFieldPath(path)),
+    );
+    const references = listReferencePaths(pillar).filter(
+      (path) => !previousReferences.has(describeFieldPath(path)),
+    );
     const hasRule = pillar.tgtType === 'collection' && Boolean(fleets[1].collections.get(pillar.tgtId)?.rule);
     const writtenPaths =
       checksAllPillars || (before === undefined && hasRule) ? findWrittenPaths(pillar, before) : [];
-    const isLosing = !isSample && writtenPaths.length > 0 && !isPlaceholder(contentOf(pillar));
+    const isLosing = !isSample && writtenPaths.length > 0 && !isPlaceholder(getPillarContent(pillar));
     // After a single write, the CLI warns of long certificates itself, so that scripts and scoped roles are told too.
     const details =
       pillar.isSecret && !checksAllPillars
-        ? warnOfLongCertificates(pillar.name, before && contentOf(before), contentOf(pillar))
+        ? getLongCertificateWarnings(
+            pillar.name,
+            before && getPillarContent(before),
+            getPillarContent(pillar),
+          )
         : [];
     if (isLosing || references.length + details.length > 0)
       candidates.set(pillar, {
@@ -64,13 +72,13 @@ export function createSurprises(change: EstateChange, checksAllPillars = false, 
         details,
       });
   }
-  const byScopes = new WeakMap<readonly Scope[], PillarRecord[]>();
-  const findCandidates = (scopes: readonly Scope[]) =>
+  const byScopes = new WeakMap<readonly ScopePillars[], PillarRecord[]>();
+  const findCandidates = (scopes: readonly ScopePillars[]) =>
     scopes.flatMap((scope) => [...scope.values()].filter((pillar) => candidates.has(pillar)));
 
   return {
     /** @param shared the scopes of one minion after the change, without its own */
-    add(shared: readonly Scope[], ownScope: Scope | undefined): void {
+    add(shared: readonly ScopePillars[], ownScope: ScopePillars | undefined): void {
       hiddenKeys.add(shared, ownScope);
       if (candidates.size === 0) return;
       const isFirst = !byScopes.has(shared);
@@ -82,7 +90,7 @@ export function createSurprises(change: EstateChange, checksAllPillars = false, 
         : [...sharedCandidates, ...findCandidates([ownScope])]) {
         const candidate = candidates.get(pillar) as WarningCandidate;
         candidate.minions += 1;
-        if (isFirst || ownScope?.has(pillar.name) || ownScope?.has(MERGE_OPTIONS))
+        if (isFirst || ownScope?.has(pillar.name) || ownScope?.has(MERGE_OPTIONS_PILLAR))
           examine(pillar, candidate, ownScope === undefined ? shared : [...shared, ownScope]);
       }
     },
@@ -101,19 +109,19 @@ export function createSurprises(change: EstateChange, checksAllPillars = false, 
       // Plans and imports find this one while they read their records.
       for (const { pillarenv, name, value } of checksAllPillars ? added : [])
         warnings.push(
-          ...warnAboutMergeOptions({ name, value }).map((detail) => ({ pillarenv, name, detail })),
+          ...getMergeOptionsWarnings({ name, value }).map((detail) => ({ pillarenv, name, detail })),
         );
       return warnings.slice(0, MAX_WARNINGS);
     },
   };
 }
 
-function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: readonly Scope[]): void {
+function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: readonly ScopePillars[]): void {
   if (!candidate.mayLose && candidate.references.length === 0) return;
-  const { layers = [], strategy = 'whole' } = layersOf(scopes, pillar.name) ?? {};
+  const { layers = [], strategy = 'whole' } = findLayers(scopes, pillar.name) ?? {};
   if (candidate.mayLose) {
-    const contents = layers.map((origin) => ({ origin, value: contentOf(origin) }));
-    const traced = traceMerge(contents, strategy, (mapping) => tagOf(mapping) !== undefined);
+    const contents = layers.map((origin) => ({ origin, value: getPillarContent(origin) }));
+    const traced = traceMerge(contents, strategy, (mapping) => getMarkerTag(mapping) !== undefined);
     const origins = traced.filter(({ path }) =>
       candidate.written.some((writtenPath) => overlaps(writtenPath, path)),
     );
@@ -123,11 +131,13 @@ function examine(pillar: PillarRecord, candidate: WarningCandidate, scopes: read
   }
   const lowerLayers = layers.slice(0, Math.max(0, layers.indexOf(pillar)));
   candidate.references = candidate.references.filter((path) => {
-    const replaced = lowerLayers.findLast((layer) => findField(contentOf(layer) ?? null, path) !== undefined);
-    const value = replaced && findField(contentOf(replaced) ?? null, path)?.value;
-    if (replaced === undefined || !isMapping(value) || tagOf(value) !== undefined) return true;
+    const replaced = lowerLayers.findLast(
+      (layer) => findField(getPillarContent(layer) ?? null, path) !== undefined,
+    );
+    const value = replaced && findField(getPillarContent(replaced) ?? null, path)?.value;
+    if (replaced === undefined || !isMapping(value) || getMarkerTag(value) !== undefined) return true;
     candidate.details.push(
-      `the reference at ${showPath(path, pillar.name)} in ${placeOf(pillar)} replaces the whole mapping from ${placeOf(replaced)} instead of merging with it. To keep that mapping, refer to single fields`,
+      `the reference at ${describeFieldPath(path, pillar.name)} in ${describePillarScope(pillar)} replaces the whole mapping from ${describePillarScope(replaced)} instead of merging with it. To keep that mapping, refer to single fields`,
     );
     return false;
   });
@@ -144,17 +154,20 @@ function describeLoss(
       ? '. Rule-based collections apply in ID order. To make this collection win, add the minions to it by name'
       : '';
   const [path = [], other] = written;
-  const subject = other === undefined ? showPath(path, pillar.name) : `the change to ${pillar.name}`;
-  const reason = winners.size === 1 ? `${placeOf(winner)} wins` : `${placeOf(winner)} and other scopes win`;
+  const subject = other === undefined ? describeFieldPath(path, pillar.name) : `the change to ${pillar.name}`;
+  const reason =
+    winners.size === 1
+      ? `${describePillarScope(winner)} wins`
+      : `${describePillarScope(winner)} and other scopes win`;
   return [
-    `${subject} in ${placeOf(pillar)} has no effect on its ${quantity(minions, 'minion')}, because ${reason}${advice}`,
+    `${subject} in ${describePillarScope(pillar)} has no effect on its ${formatQuantity(minions, 'minion')}, because ${reason}${advice}`,
   ];
 }
 
 /** Returns the paths at which a pillar has new values. A pillar that is new in its place is new as a whole. */
 function findWrittenPaths(pillar: PillarRecord, before: PillarRecord | undefined): string[][] {
   const isSamePlace = before?.pillarenv === pillar.pillarenv && before.name === pillar.name;
-  const [previous, current] = [isSamePlace ? contentOf(before) : undefined, contentOf(pillar)];
+  const [previous, current] = [isSamePlace ? getPillarContent(before) : undefined, getPillarContent(pillar)];
   if (previous === undefined || current === undefined) return [[]];
   const differences = [...findDifferences(previous, current, isMarker)];
   // A removal can take effect even though the pillar no longer supplies anything at that path.
@@ -167,12 +180,14 @@ function overlaps(path: readonly string[], other: readonly string[]): boolean {
 }
 
 function listReferencePaths(pillar: PillarRecord): string[][] {
-  return markersIn((pillar.isSecret ? contentOf(pillar) : null) ?? null)
+  return listMarkers((pillar.isSecret ? getPillarContent(pillar) : null) ?? null)
     .filter(({ tag }) => tag === '!ref' || tag === '!secret-ref')
     .map(({ path }) => path.map(String));
 }
 
 /** A pillar that holds only nulls is meant to lose, because it only sets the order of keys. */
 function isPlaceholder(value: Value | undefined): boolean {
-  return value === null || (isMapping(value) && entriesOf(value).every(([, item]) => isPlaceholder(item)));
+  return (
+    value === null || (isMapping(value) && orderedEntries(value).every(([, item]) => isPlaceholder(item)))
+  );
 }

@@ -1,7 +1,7 @@
-import { type Effects, LIMITS, type Misfit } from '@colonnade/contracts';
-import type { Outcome } from './compare.ts';
+import { type Effects, LIMITS, type SchemaViolationRow } from '@colonnade/contracts';
+import type { PillarComparison } from './compare.ts';
 
-export const MINIONS_NAMED = 10;
+export const MAX_LISTED_MINIONS = 10;
 
 /** A minion as `master/id`, a new minion without memberships, or nobody. */
 type Recipient = { minion: string } | 'new' | 'nobody';
@@ -22,16 +22,16 @@ export function countOmittedNames(effects: Effects & { [OMITTED_NAMES]?: number 
   return effects[OMITTED_NAMES] ?? 0;
 }
 
-export type Tally = ReturnType<typeof createTally>;
+export type EffectsTally = ReturnType<typeof createEffectsTally>;
 
 /**
  * Counts the minions for each distinct row, up to the size limits of a diff.
  * @param onOmitted called with the path of each row that does not fit
  */
-export function createTally(onOmitted?: (path: string) => void) {
+export function createEffectsTally(onOmitted?: (path: string) => void) {
   const changes = new Map<string, Row>();
   const broken = new Map<string, Effects['broken'][number]>();
-  const violations = new Map<string, Misfit>();
+  const violations = new Map<string, SchemaViolationRow>();
   const delivered = new Set<Row>();
   const truncatedNames = new Set<string>();
   let bytes = 0;
@@ -61,13 +61,13 @@ export function createTally(onOmitted?: (path: string) => void) {
     if (recipient === 'new') row.new_minion = true;
     if (typeof recipient === 'string') return row;
     row.count += 1;
-    if (row.minions.length < MINIONS_NAMED) row.minions.push(recipient.minion);
+    if (row.minions.length < MAX_LISTED_MINIONS) row.minions.push(recipient.minion);
     return row;
   }
 
   return {
     /** @param onCounted called with each changed row that the minion was counted in */
-    add(recipient: Recipient, outcomes: readonly Outcome[], onCounted?: (row: Row) => void): void {
+    add(recipient: Recipient, outcomes: readonly PillarComparison[], onCounted?: (row: Row) => void): void {
       let isAffected = false;
       for (const outcome of outcomes) {
         for (const { key, shown, bytes: size } of outcome.rows) {
@@ -88,7 +88,7 @@ export function createTally(onOmitted?: (path: string) => void) {
     addMisfit(
       recipient: Recipient,
       key: string,
-      violation: Omit<Misfit, keyof RowCounts>,
+      violation: Omit<SchemaViolationRow, keyof RowCounts>,
       env: string | undefined,
     ): void {
       count(violations, key, violation, 0, env, recipient);

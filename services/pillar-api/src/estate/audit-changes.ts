@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type Changed, pillarRef } from '@colonnade/audit';
+import { buildPillarRef, type ChangedObject } from '@colonnade/audit';
 import {
   AUDIT_AUTHOR,
   AUDIT_ENVIRONMENT,
@@ -13,10 +13,10 @@ import {
   parseEnv,
 } from '@colonnade/contracts';
 import type { RecordChange } from './pipeline-types.ts';
-import { currentNote } from './reasons.ts';
+import { getCurrentAnnotation } from './reasons.ts';
 
 /** Collects a request's changes, so that a batch handler cannot forget to audit them. */
-const changeStorage = new AsyncLocalStorage<Changed[]>();
+const changeStorage = new AsyncLocalStorage<ChangedObject[]>();
 
 /** The request's annotations that the record of each of its changes repeats. */
 const INHERITED_ANNOTATIONS = [AUDIT_RESULT, AUDIT_PROPOSAL, AUDIT_AUTHOR, AUDIT_REASON];
@@ -27,9 +27,9 @@ type PillarLocation = { pillarenv: string; name: string };
  * Runs a handler and adds its changes to `changes`. Skips single-pillar requests, whose audit record already names the
  * pillar.
  */
-export function collectChanges<T>(
+export function collectAuditChanges<T>(
   { method, path }: Operation,
-  changes: Changed[] | undefined,
+  changes: ChangedObject[] | undefined,
   handle: () => T,
 ): T {
   if (changes === undefined || method === 'GET' || path.startsWith('/pillars')) return handle();
@@ -37,9 +37,9 @@ export function collectChanges<T>(
 }
 
 /** Adds a stored change to the current request's audit record. */
-export function noteChange(change: Changed): void {
+export function recordAuditChange(change: ChangedObject): void {
   const inherited = INHERITED_ANNOTATIONS.flatMap((name) => {
-    const annotation = currentNote(name);
+    const annotation = getCurrentAnnotation(name);
     return annotation === undefined ? [] : [[name, annotation]];
   });
   changeStorage
@@ -48,7 +48,7 @@ export function noteChange(change: Changed): void {
 }
 
 /** Returns undefined for the purge of a pillar that was already deleted. */
-export function auditOf(record: RecordChange): Changed | undefined {
+export function toAuditChange(record: RecordChange): ChangedObject | undefined {
   const verb = getAuditVerb(record);
   if (record.kind !== 'pillar') {
     const resource = `${record.kind.replace(/y$/u, 'ie')}s`;
@@ -59,11 +59,13 @@ export function auditOf(record: RecordChange): Changed | undefined {
   const pillar = after ?? before;
   if (pillar === undefined) return undefined;
   const isMove = before && after && (before.name !== after.name || before.pillarenv !== after.pillarenv);
-  const extraAnnotations = isRestored ? { [AUDIT_RESTORED]: 'true' } : isMove && moveNotes(before, after);
+  const extraAnnotations = isRestored
+    ? { [AUDIT_RESTORED]: 'true' }
+    : isMove && buildMoveAnnotations(before, after);
   return {
     verb,
-    objectRef: pillarRef(pillar),
-    annotations: { ...scopeNote(pillar.pillarenv).annotations, ...extraAnnotations },
+    objectRef: buildPillarRef(pillar),
+    annotations: { ...buildScopeAnnotations(pillar.pillarenv).annotations, ...extraAnnotations },
   };
 }
 
@@ -72,7 +74,7 @@ function getAuditVerb({ before, after }: { before: unknown; after: unknown }): s
 }
 
 /** Returns the annotations that name both ends of a move or a rename. */
-export function moveNotes(from: PillarLocation, to: PillarLocation): Record<string, string> {
+export function buildMoveAnnotations(from: PillarLocation, to: PillarLocation): Record<string, string> {
   return {
     [AUDIT_MOVE.from.pillarenv]: from.pillarenv,
     [AUDIT_MOVE.from.name]: from.name,
@@ -85,7 +87,7 @@ export function moveNotes(from: PillarLocation, to: PillarLocation): Record<stri
  * Returns an annotation naming a pillar's minion or environment, because the audit record's namespace says only
  * `minion` or `root`.
  */
-export function scopeNote(pillarenv = ''): Pick<Changed, 'annotations'> {
+export function buildScopeAnnotations(pillarenv = ''): Pick<ChangedObject, 'annotations'> {
   const env = parseEnv(pillarenv);
   if (env.kind === 'minion') return { annotations: { [AUDIT_MINION]: `${env.master}/${env.minionId}` } };
   return env.kind === 'plain' && env.name !== 'base'

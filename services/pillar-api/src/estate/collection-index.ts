@@ -1,4 +1,4 @@
-import { type CollectionRecord, createSubtrees } from '@colonnade/estate-store';
+import { type CollectionRecord, createSubtreeExpander } from '@colonnade/estate-store';
 import { type CollectionTree, createCollectionTree } from '@colonnade/merge';
 
 export type CollectionIndex = {
@@ -12,7 +12,7 @@ export type CollectionIndex = {
  * Makes a function remember its result for each list of collections. The store returns the same list until a collection
  * changes, so the work is not repeated for every request.
  */
-export function oncePerList<T>(
+export function memoizeByCollections<T>(
   derive: (collections: readonly CollectionRecord[]) => T,
 ): (collections: readonly CollectionRecord[]) => T {
   const cache = new WeakMap<readonly CollectionRecord[], T>();
@@ -22,10 +22,10 @@ export function oncePerList<T>(
   };
 }
 
-export const indexCollections = oncePerList(
+export const indexCollections = memoizeByCollections(
   (list): CollectionIndex => ({
     collections: new Map(list.map((collection) => [collection.id, collection])),
     tree: createCollectionTree(list),
-    withAllBelow: createSubtrees(list),
+    withAllBelow: createSubtreeExpander(list),
   }),
 );

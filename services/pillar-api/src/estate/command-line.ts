@@ -1,5 +1,5 @@
 /** Joins words into a line that is safe to paste into a shell. */
-export function commandLine(args: readonly string[]): string {
+export function formatShellCommand(args: readonly string[]): string {
   return args.map(quote).join(' ');
 }
 

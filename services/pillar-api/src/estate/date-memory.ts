@@ -1,5 +1,5 @@
 import type { EstateStore } from '@colonnade/estate-store';
-import type { DateMemory } from '@colonnade/service-kit/date-guard';
+import type { DateStore } from '@colonnade/service-kit/date-guard';
 
 const LEASE_NAME = 'last-date';
 
@@ -7,9 +7,9 @@ const LEASE_NAME = 'last-date';
  * Keeps the date as the holder of a lease that expires at once. That doesn't advance the estate's clock, and needs no
  * new right in MongoDB. If two processes write at the same moment, either line will do.
  */
-export function rememberInStore(
+export function createStoreDateMemory(
   store: Pick<EstateStore, 'getLease' | 'acquireLease' | 'releaseLease'>,
-): DateMemory {
+): DateStore {
   const read = async (): Promise<string | undefined> => (await store.getLease(LEASE_NAME))?.holder;
   return {
     read,

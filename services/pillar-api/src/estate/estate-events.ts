@@ -5,20 +5,20 @@ import type {
   MasterRecord,
   MinionRecord,
   OutboxDraft,
-  PillarPlace,
+  PillarAddress,
   PillarRecord,
   TaskRecord,
   TemplateRecord,
 } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
-import { serveField } from './view-fields.ts';
+import { toServeField } from './view-fields.ts';
 
 type EventTypeFor<Kind extends string> = Extract<EventType, `${Kind}.${string}`>;
 type Relocation = 'pillar.renamed' | 'pillar.moved';
 type NamedPillar = Pick<PillarRecord, 'pid' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret'>;
 
 /** Builds an outbox event whose data is type-checked against the event's schema. */
-export function estateEvent<Type extends EventType>(
+export function buildEstateEvent<Type extends EventType>(
   type: Type,
   subject: string,
   data: EventData<Type>,
@@ -26,28 +26,35 @@ export function estateEvent<Type extends EventType>(
   return { type, subject, data: fromPlain(data) };
 }
 
-export function pillarEvent(
+export function buildPillarEvent(
   type: Exclude<EventTypeFor<'pillar'>, Relocation>,
   pillar: NamedPillar,
 ): OutboxDraft {
-  return estateEvent(type, `/pillars/${pillar.pid}`, toPillarData(pillar));
+  return buildEstateEvent(type, `/pillars/${pillar.pid}`, toPillarData(pillar));
 }
 
 /** @param pillar the pillar at its new location */
-export function pillarMovedEvent(type: Relocation, pillar: NamedPillar, from: PillarPlace): OutboxDraft {
-  return estateEvent(type, `/pillars/${pillar.pid}`, { ...toPillarData(pillar), from: toLocationData(from) });
+export function buildPillarMovedEvent(
+  type: Relocation,
+  pillar: NamedPillar,
+  from: PillarAddress,
+): OutboxDraft {
+  return buildEstateEvent(type, `/pillars/${pillar.pid}`, {
+    ...toPillarData(pillar),
+    from: toLocationData(from),
+  });
 }
 
 function toPillarData(pillar: NamedPillar): EventData<'pillar.updated'> {
   return { pid: pillar.pid, ...toLocationData(pillar), is_secret: pillar.isSecret };
 }
 
-function toLocationData({ tgtType, tgtId, pillarenv, name }: PillarPlace): EventData<Relocation>['from'] {
+function toLocationData({ tgtType, tgtId, pillarenv, name }: PillarAddress): EventData<Relocation>['from'] {
   return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
 }
 
 /** @param before the previous state; if the parent has changed, the event names the old one in `from` */
-export function collectionEvent(
+export function buildCollectionEvent(
   type: EventTypeFor<'collection'>,
   collection: Omit<CollectionRecord, 'tick'>,
   before: Pick<CollectionRecord, 'parentId'> = collection,
@@ -55,31 +62,31 @@ export function collectionEvent(
   const { id, name, parentId, owner } = collection;
   const moved = before.parentId === parentId ? {} : { from: { parent_id: before.parentId ?? null } };
   const data = { id, name, parent_id: parentId ?? null, owner, ...moved };
-  return estateEvent(type, `/collections/${encodeURIComponent(id)}`, data);
+  return buildEstateEvent(type, `/collections/${encodeURIComponent(id)}`, data);
 }
 
-export function masterEvent(
+export function buildMasterEvent(
   type: EventTypeFor<'master'>,
   master: Pick<MasterRecord, 'id' | 'envs' | 'onUnknownMinion' | 'serve'>,
 ): OutboxDraft {
   const { id, envs, onUnknownMinion } = master;
-  const data = { id, envs: [...envs], on_unknown_minion: onUnknownMinion, ...serveField(master.serve) };
-  return estateEvent(type, `/masters/${id}`, data);
+  const data = { id, envs: [...envs], on_unknown_minion: onUnknownMinion, ...toServeField(master.serve) };
+  return buildEstateEvent(type, `/masters/${id}`, data);
 }
 
-export function minionEvent(
+export function buildMinionEvent(
   type: 'minion.registered' | 'minion.updated' | 'minion.deleted',
   minion: Omit<MinionRecord, 'tick'>,
   facts?: InventoryFacts,
 ): OutboxDraft {
   const data = { ...toMinionData(minion), ...(facts === undefined ? {} : { facts: toFactsData(facts) }) };
-  return estateEvent(type, minionPath(minion), data);
+  return buildEstateEvent(type, getMinionPath(minion), data);
 }
 
 /** @param minion the minion under its new master */
-export function minionMovedEvent(minion: Omit<MinionRecord, 'tick'>, fromMaster: string): OutboxDraft {
+export function buildMinionMovedEvent(minion: Omit<MinionRecord, 'tick'>, fromMaster: string): OutboxDraft {
   const data = { ...toMinionData(minion), from_master: fromMaster };
-  return estateEvent('minion.moved', minionPath(minion), data);
+  return buildEstateEvent('minion.moved', getMinionPath(minion), data);
 }
 
 function toMinionData({
@@ -91,16 +98,16 @@ function toMinionData({
   return { master, id, collections: [...collections], registered_by: registeredBy };
 }
 
-export function inventoryEvent(
+export function buildInventoryEvent(
   type: 'minion.inventory-received' | 'minion.inventory-deleted',
   inventory: { master: string; id: string; facts: InventoryFacts; state: 'pending' | 'accepted' },
 ): OutboxDraft {
   const { master, id, facts, state } = inventory;
   const data = { master, id, state, facts: toFactsData(facts) };
-  return estateEvent(type, minionPath(inventory), data);
+  return buildEstateEvent(type, getMinionPath(inventory), data);
 }
 
-export function minionPath({ master, id }: Pick<MinionRecord, 'master' | 'id'>): string {
+export function getMinionPath({ master, id }: Pick<MinionRecord, 'master' | 'id'>): string {
   return `/masters/${master}/minions/${encodeURIComponent(id)}`;
 }
 
@@ -118,19 +125,19 @@ function toFactsData({ hostname, os, ips, agent_type, roles }: InventoryFacts) {
   };
 }
 
-export function templateEvent(
+export function buildTemplateEvent(
   type: EventTypeFor<'template'>,
   { id, name }: Pick<TemplateRecord, 'id' | 'name'>,
 ): OutboxDraft {
-  return estateEvent(type, `/tasks/templates/${encodeURIComponent(id)}`, { id, name });
+  return buildEstateEvent(type, `/tasks/templates/${encodeURIComponent(id)}`, { id, name });
 }
 
-export function taskEvent(
+export function buildTaskEvent(
   type: EventTypeFor<'task'>,
   task: Pick<TaskRecord, 'id' | 'templateId' | 'state' | 'minions' | 'collections'>,
 ): OutboxDraft {
   const { id, templateId, state, minions, collections } = task;
   const targets = { minions: minions.map((minion) => ({ master: minion.master, minion_id: minion.id })) };
   const data = { id, tpl_id: templateId, state, ...targets, collections: [...collections] };
-  return estateEvent(type, `/tasks/${encodeURIComponent(id)}`, data);
+  return buildEstateEvent(type, `/tasks/${encodeURIComponent(id)}`, data);
 }

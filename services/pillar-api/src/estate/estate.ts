@@ -1,15 +1,15 @@
 import { LIMITS, type MergeWarning } from '@colonnade/contracts';
 import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Change, Outcome, RecordChange, Stage } from './pipeline-types.ts';
+import type { BulkStage, ChangeOutcome, ChangeRequest, RecordChange } from './pipeline-types.ts';
 
 /** Mutations that affect no minion's pillar and that protections never hold. */
-export type Bookkeeping = Extract<
+export type BookkeepingMutation = Extract<
   Mutation,
   { kind: `${'token' | 'service' | 'proposal' | 'reviews'}.${string}` }
 >;
 
-export type Written = WriteResult & { atMs: number };
+export type CommittedWrite = WriteResult & { atMs: number };
 
 /** The routes' interface to the estate, implemented in pipeline/submit.ts. */
 export type Estate = {
@@ -20,30 +20,35 @@ export type Estate = {
    * @param change pass a function to rebuild the change whenever another write modifies a record that it read
    * @throws the errors of `Gate`; ColonnadeError if a check rejects the change
    */
-  submit(change: Change | (() => Promise<Change>)): Promise<Written & { warnings: string[] }>;
+  submit(
+    change: ChangeRequest | (() => Promise<ChangeRequest>),
+  ): Promise<CommittedWrite & { warnings: string[] }>;
   /** Runs the pipeline up to the gate, and returns problems instead of throwing them. */
-  preview(change: Change): Promise<Outcome>;
+  preview(change: ChangeRequest): Promise<ChangeOutcome>;
   /** Opens a stage for a bulk change, which is staged in batches and then submitted. */
-  openStage(): Stage;
+  openStage(): BulkStage;
   /**
    * Runs the checks of records on one record. Bulk planners call this as they read each one.
    * @throws ColonnadeError if a check rejects the record
    */
   checkRecord(
-    context: Pick<Change, 'door' | 'actor'> & { principal: Principal; findPillar: EstateStore['findPillar'] },
+    context: Pick<ChangeRequest, 'door' | 'actor'> & {
+      principal: Principal;
+      findPillar: EstateStore['findPillar'];
+    },
     record: RecordChange,
   ): Promise<MergeWarning[]>;
   write(batch: {
     by: string;
-    mutations: readonly Bookkeeping[];
+    mutations: readonly BookkeepingMutation[];
     events?: readonly OutboxDraft[];
-  }): Promise<Written>;
+  }): Promise<CommittedWrite>;
 };
 
 type Page = { after: string | undefined; limit: number };
 
 /** Yields every row of a paginated store listing. The list may change between pages. */
-export async function* everyRow<T>(
+export async function* iterateRows<T>(
   readPage: (page: Page) => Promise<{ rows: readonly T[]; next: string | undefined }>,
 ): AsyncGenerator<T> {
   let after: string | undefined;

@@ -1,50 +1,53 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Estate } from './estate.ts';
-import { actorNamed, type Change, type Outcome } from './pipeline-types.ts';
+import { type ChangeOutcome, type ChangeRequest, createNamedActor } from './pipeline-types.ts';
 
 /** Someone may be typing, so the answer should not wait for a comparison of many minions. */
 const PREVIEW_TIMEOUT_MS = 2000;
 const UNFINISHED_WARNING = 'the checks did not finish, so saving this may still be refused';
 
-type PreviewRequest = Pick<Change, 'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warnsAmong'>;
+type PreviewRequest = Pick<
+  ChangeRequest,
+  'door' | 'mutations' | 'showsEffects' | 'showsMatches' | 'warnsAmong'
+>;
 
 /**
  * Returns what the pipeline would say about a change: its problems, why it would be held, and its warnings. It ignores
  * the caller's rights, because someone else may make the change, so the caller must be able to read the whole estate.
  */
-export async function foretell(
+export async function previewWarnings(
   estate: Pick<Estate, 'preview'>,
   by: string,
   change: PreviewRequest,
 ): Promise<string[]> {
   try {
-    return (await foretellOutcome(estate, by, change)).warnings;
+    return (await previewWithWarnings(estate, by, change)).warnings;
   } catch (error) {
     return [toWarning(error)];
   }
 }
 
 /**
- * Like `foretell`, but also returns the outcome, which has its records even if the checks don't finish.
+ * Like `previewWarnings`, but also returns the outcome, which has its records even if the checks don't finish.
  * @throws ColonnadeError if the records cannot be compared
  */
-export async function foretellOutcome(
+export async function previewWithWarnings(
   estate: Pick<Estate, 'preview'>,
   by: string,
   change: PreviewRequest,
-): Promise<{ outcome: Outcome; warnings: string[] }> {
+): Promise<{ outcome: ChangeOutcome; warnings: string[] }> {
   const controller = new AbortController();
-  let partialOutcome: Outcome | undefined;
+  let partialOutcome: ChangeOutcome | undefined;
   let timer: NodeJS.Timeout | undefined;
   // The time starts here, because matching a rule against a large fleet could use all of it.
-  const onRecords = (outcome: Outcome) => {
+  const onRecords = (outcome: ChangeOutcome) => {
     partialOutcome = outcome;
     timer = setTimeout(() => controller.abort(), PREVIEW_TIMEOUT_MS);
   };
   try {
     const outcome = await estate.preview({
       ...change,
-      actor: actorNamed(by),
+      actor: createNamedActor(by),
       signal: controller.signal,
       onRecords,
     });

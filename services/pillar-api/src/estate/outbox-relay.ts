@@ -13,23 +13,23 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore, Lease, OutboxRow } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
-import { createLease, type LeaseTerms, type NextRound } from '@colonnade/service-kit/jobs';
+import { createLease, type JobLeaseOptions, type NextRound } from '@colonnade/service-kit/jobs';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { inSpan } from '@colonnade/service-kit/spans';
-import type { Events } from '../telemetry.ts';
+import { withSpan } from '@colonnade/service-kit/spans';
+import type { Telemetry } from '../telemetry.ts';
 import { splitTrace } from './outbox-trace.ts';
 import { readChanges } from './read-snapshot.ts';
 
 type RelayOptions = {
   store: Pick<EstateStore, 'readOutbox' | 'dropOutbox' | 'snapshot'>;
   bus: Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
-  events: Pick<Events, 'relayed' | 'relayLeads'>;
-  lease: LeaseTerms<Lease>;
+  events: Pick<Telemetry, 'relayed' | 'relayLeads'>;
+  lease: JobLeaseOptions<Lease>;
   /** How many milliseconds `finish` keeps publishing. */
   drainMs?: number;
 };
 
-export type Relay = {
+export type OutboxRelay = {
   /**
    * Publishes one batch, if this process holds the lease or can acquire it.
    * @throws ColonnadeError from the store or the bus
@@ -52,7 +52,7 @@ const BATCH_BUDGET_MS = 2000;
  * Each round costs a synced write to the store. This rate limit batches sustained writes without delaying occasional
  * ones.
  */
-export const ROUNDS = { perSecond: 20, burst: 100 };
+export const RELAY_RATE_LIMIT = { perSecond: 20, burst: 100 };
 
 /**
  * Publishes the outbox to the EVENTS stream in clock order, either as one atomic batch or one event at a time. A row is
@@ -60,10 +60,10 @@ export const ROUNDS = { perSecond: 20, burst: 100 };
  * the row is published again with the same ID: the stream discards duplicates within its window, and consumers rely on
  * the clock beyond that.
  */
-export function createRelay(options: RelayOptions): Relay {
+export function createOutboxRelay(options: RelayOptions): OutboxRelay {
   const { store } = options;
   const leadership = createLeadership(options);
-  const limiter = createRateLimiter(ROUNDS);
+  const limiter = createRateLimiter(RELAY_RATE_LIMIT);
   const waitForRateLimit = async (signal: AbortSignal): Promise<void> => {
     for (
       let permit = limiter.take('round');
@@ -88,7 +88,7 @@ export function createRelay(options: RelayOptions): Relay {
       if (isStored) lastPublished = rows.at(-1);
       for (const { row, trace } of isStored ? [] : traced) {
         if (!canPublish()) break;
-        await inSpan(`publish ${row.type}`, { kind: 'producer', traceparent: undefined, ...trace }, () =>
+        await withSpan(`publish ${row.type}`, { kind: 'producer', traceparent: undefined, ...trace }, () =>
           publishRow(options, row, clock.incarnation),
         );
         lastPublished = row;
@@ -155,7 +155,7 @@ function createLeadership({ lease: terms, events }: RelayOptions) {
 /** Reports the outbox's length and age. Every process does this, with or without the lease. */
 export async function measureOutbox(
   store: Pick<EstateStore, 'readOutbox'>,
-  telemetry: Pick<Events, 'outboxSeen'>,
+  telemetry: Pick<Telemetry, 'outboxSeen'>,
 ): Promise<void> {
   const pendingRows = await store.readOutbox(MEASURED_ROWS);
   const [oldest] = pendingRows;

@@ -2,14 +2,14 @@
 // releases insert by position.
 import { readTraceContext, type TraceContext } from '@colonnade/contracts';
 import type { OutboxDraft, OutboxRow } from '@colonnade/estate-store';
-import { currentTrace } from '@colonnade/service-kit/spans';
+import { getCurrentTrace } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
 
 /** The data of every event is a mapping. */
 type EventData = { readonly [key: string]: Value };
 
 /** Attaches the current trace context to the events. Does nothing if tracing is off. */
-export function withTrace(events: readonly OutboxDraft[], trace = currentTrace()): readonly OutboxDraft[] {
+export function withTrace(events: readonly OutboxDraft[], trace = getCurrentTrace()): readonly OutboxDraft[] {
   if (trace === undefined) return events;
   // The state shares this field, because an earlier release's relay would publish any other as part of the data.
   // That relay still finds the parent, since the W3C format allows extra fields in versions after 00.

@@ -1,7 +1,7 @@
 // The input and output types of the write pipeline in pipeline/.
-import type { Changed } from '@colonnade/audit';
+import type { ChangedObject } from '@colonnade/audit';
 import type {
-  Call,
+  CallContext,
   ColonnadeError,
   Coverage,
   Effects,
@@ -12,33 +12,33 @@ import type {
   WriteOutcome,
 } from '@colonnade/contracts';
 import type {
-  AnswerDraft,
-  Basis,
-  Clearance,
   Clock,
   CollectionRecord,
-  Deferred,
+  DeferredStep,
   InventoryRecord,
   MasterRecord,
   MinionRecord,
   Mutation,
   OutboxDraft,
-  Pass,
   PillarDraft,
   PillarRecord,
-  Proposed,
+  ProposedWrite,
+  ProtectionClearance,
+  ProtectionPass,
   ProtectionRecord,
   RepositoryRecord,
+  SavedResponseDraft,
   SchemaRecord,
   ServiceRecord,
   TaskRecord,
   TemplateRecord,
+  WriteBasis,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Person } from '../auth/person.ts';
 
 /** The kind of entry point that a change comes through. pipeline/doors.ts says which checks apply to each. */
-export type Door =
+export type EntryPoint =
   | ('pillar' | 'schema' | 'git' | 'import' | 'membership' | 'rule' | 'inventory' | 'minion')
   | ('task' | 'rotation' | 'settings' | 'automatic');
 
@@ -53,7 +53,7 @@ export type Actor = {
   /**
    * Missing if no user asked for the change. `isReviewable` means that the operation accepts `propose` and `emergency`.
    */
-  request?: { principal: Principal; call: Call; isReviewable: boolean };
+  request?: { principal: Principal; call: CallContext; isReviewable: boolean };
   /** Set if the caller asked to be told what the write did. It is called once a single pillar has been written. */
   onOutcome?: ((outcome: WriteOutcome) => void) | undefined;
   /** The outcome must not wait for a count of the affected minions. */
@@ -61,33 +61,38 @@ export type Actor = {
 };
 
 /** Returns the actor for a change that is not part of a user's request. */
-export function actorNamed(name: string): Actor {
+export function createNamedActor(name: string): Actor {
   return { name, way: 'write', force: false };
 }
 
 /** Mutations and their events. The pipeline adds pillar and minion events itself. */
-export type Write = { mutations: readonly Mutation[]; events?: readonly OutboxDraft[] };
+export type EstateWrite = { mutations: readonly Mutation[]; events?: readonly OutboxDraft[] };
 
-export type Change = Write & {
-  door: Door;
+export type ChangeRequest = EstateWrite & {
+  door: EntryPoint;
   actor: Actor;
   /** Replaces the caller in the check of rights, because a repository lends its own permissions to a plan or a job. */
   principal?: Principal;
   /** Records that the entry point has just read, which saves the pipeline from reading them again. */
   known?: readonly (PillarRecord | InventoryRecord)[] | undefined;
-  idempotency?: AnswerDraft | undefined;
+  idempotency?: SavedResponseDraft | undefined;
   /**
    * Set for an import or an apply, which brings all of its `events`. A planner passes each record to `checkRecord`, so
    * if `stage` is set, `records` and `mutations` only have to list those that the checks of minions need.
    */
   bulk?:
-    | { records?: readonly RecordChange[]; stage?: Stage; audited: readonly Changed[]; offer?(): Offered }
+    | {
+        records?: readonly RecordChange[];
+        stage?: BulkStage;
+        audited: readonly ChangedObject[];
+        offer?(): ProposableWrite;
+      }
     | undefined;
   /**
    * Set for a stored proposal, whose author's permissions were checked when it was created. `ending` closes the
    * proposal.
    */
-  proposal?: { passes?: readonly Pass[]; ending?: Write } | undefined;
+  proposal?: { passes?: readonly ProtectionPass[]; ending?: EstateWrite } | undefined;
   /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
   showsEffects?: boolean;
   /** Makes a preview test the written rules against every minion, even if none changes, and predict what holds it. */
@@ -95,14 +100,14 @@ export type Change = Write & {
   /** Makes a preview without faults warn of the surprises for the minions with these scopes, instead of for all. */
   warnsAmong?: readonly string[] | undefined;
   /** Gives a preview's caller the outcome before the minions are compared, which may fail or time out. */
-  onRecords?(outcome: Outcome): void;
+  onRecords?(outcome: ChangeOutcome): void;
   /** The change's outcome, if the entry point has just previewed it. */
-  previewed?: Outcome | undefined;
+  previewed?: ChangeOutcome | undefined;
   signal?: AbortSignal;
 };
 
 /** Mutations that stay invisible until they are committed in one transaction. */
-export type Stage = {
+export type BulkStage = {
   id: string;
   add(mutations: readonly Mutation[], records?: readonly RecordChange[]): Promise<void>;
   count(): number;
@@ -125,7 +130,7 @@ export type PillarChange = BeforeAndAfter<PillarDraft> & {
   /** The pillar's earlier values are removed from its history. */
   purgesHistory?: boolean | undefined;
   /** A step that is left to whoever applies the proposal. Until then, `after` has a placeholder for a value. */
-  deferred?: Deferred | undefined;
+  deferred?: DeferredStep | undefined;
 };
 
 /** `facts` is the inventory that the minion will have. Imports and applies omit it. */
@@ -153,12 +158,12 @@ export type RecordChange = { id: string; master?: string | undefined } & (
 
 export type StoredRecord = NonNullable<RecordChange['before']>;
 
-export function ofKind<K extends RecordChange['kind']>(records: readonly RecordChange[], kind: K) {
+export function filterByKind<K extends RecordChange['kind']>(records: readonly RecordChange[], kind: K) {
   return records.filter((record): record is Extract<RecordChange, { kind: K }> => record.kind === kind);
 }
 
 /** A problem that a change would introduce. `detail` describes it without the advice that `error` adds. */
-export type Fault = {
+export type ChangeProblem = {
   /** The name of a check, or `protection` or `deletion` for what the store's guard would refuse. */
   check: string;
   isRefused: boolean;
@@ -167,7 +172,7 @@ export type Fault = {
 };
 
 /** The result of evaluating a change, computed once and shared by the checks, the preview and the write. */
-export type Outcome = Required<Write> & {
+export type ChangeOutcome = Required<EstateWrite> & {
   /**
    * The changed records, in the order of their mutations. An import may be too large to hold, so it keeps only the
    * records that the checks of minions need, and no earlier facts or plain values.
@@ -176,7 +181,7 @@ export type Outcome = Required<Write> & {
   /** The pillars among `records`. */
   pillars: readonly PillarChange[];
   /** The resulting rule-based memberships of minions that the change does not write directly. */
-  ruled: Required<Write> & { records: readonly RecordChange[] };
+  ruled: Required<EstateWrite> & { records: readonly RecordChange[] };
   /** Set if a rule changes: the store's clock before the minions were matched against it. */
   matchedAt?: Clock | undefined;
   /**
@@ -189,11 +194,11 @@ export type Outcome = Required<Write> & {
   coverageOf?: ((row: Effects['changes'][number]) => Coverage) | undefined;
   /** `pillarenv` and `name` are empty unless a warning is about a pillar. */
   warnings: MergeWarning[];
-  faults: readonly Fault[];
+  faults: readonly ChangeProblem[];
   /** Whether the actor asked to break references, and may. */
   isForced: boolean;
   /** The state that the checks relied on. The store refuses the commit if it has changed. */
-  basis?: Basis | undefined;
+  basis?: WriteBasis | undefined;
   /**
    * The protections that would hold the change. Only effect and proposal previews fill this in; a write relies on the
    * store's guard.
@@ -202,20 +207,20 @@ export type Outcome = Required<Write> & {
 };
 
 /** The changes that an open proposal would write. */
-export type Content = Proposed & {
+export type ProposalContent = ProposedWrite & {
   /** Missing in proposals from before 0.4.0. */
-  door?: Door;
+  door?: EntryPoint;
   /**
    * The audit records of an import or an apply, which must be staged again. Undefined if the change was a single batch.
    */
-  staged?: readonly Changed[];
+  staged?: readonly ChangedObject[];
   /** Whether the author allowed the change to break references. */
   isForced: boolean;
 };
 
 /** The part of a write that fits in a proposal. */
-export type Offered = {
-  content: Content;
+export type ProposableWrite = {
+  content: ProposalContent;
   records: readonly RecordChange[];
   /** The number of changes that did not fit. */
   more: number;
@@ -240,20 +245,20 @@ export type FileSecrets = Pick<PlanOutcome, 'secrets' | 'secrets_more'> & {
 };
 
 /** A change that has passed its checks, as the gate sees it. */
-export type Attempt<R> = {
+export type WriteAttempt<R> = {
   actor: Actor;
-  offer(): Offered;
+  offer(): ProposableWrite;
   /** Describes the problems for which the change would be refused if it were not an emergency. It never fails. */
   findSkipped(): Promise<string[]>;
   /** Makes one commit attempt, with `extraWrite` in the same transaction. */
-  commit(clearance: Clearance, extraWrite?: Write): Promise<R>;
+  commit(clearance: ProtectionClearance, extraWrite?: EstateWrite): Promise<R>;
 };
 
 /**
  * Gets a change past the protections in the way that its actor requested.
  * @throws Waiting if the change became a proposal; ColonnadeError `conflict` if it is held; any error from the commit
  */
-export type Gate = <R>(attempt: Attempt<R>) => Promise<R>;
+export type ApprovalGate = <R>(attempt: WriteAttempt<R>) => Promise<R>;
 
 /** Thrown by the gate if nothing holds a non-admin's emergency write, which must then pass the ordinary checks. */
 export class NoEmergency extends Error {}
@@ -269,4 +274,4 @@ export class Waiting extends Error {
 }
 
 /** The author recorded for generated values that no user requested. */
-export const GENERATOR = 'pillar-api';
+export const GENERATOR_AUTHOR = 'pillar-api';

@@ -20,7 +20,7 @@ const STORED_RESULTS: ReadonlySet<string> = new Set<AuditResult>(['written', 'ap
  * handler wakes outlives it. If it fails without storing its change, the record keeps the caller's own reason: the one
  * that the handler prepared for the history describes a write that didn't happen.
  */
-export async function collectNotes<T>(
+export async function collectAnnotations<T>(
   annotations: Record<string, string>,
   handle: () => Promise<T>,
 ): Promise<T> {
@@ -38,35 +38,35 @@ export async function collectNotes<T>(
   }
 }
 
-export function annotate(annotations: Readonly<Record<string, string>>): void {
+export function annotateAudit(annotations: Readonly<Record<string, string>>): void {
   Object.assign(annotationStorage.getStore()?.notes ?? {}, annotations);
 }
 
 /**
  * Adds a summary to the audit record when the object alone doesn't show what a write did. It must not contain values.
  */
-export function summarise(summary: string): void {
-  annotate({ [AUDIT_SUMMARY]: clipText(summary, LIMITS.auditSearchChars) });
+export function recordAuditSummary(summary: string): void {
+  annotateAudit({ [AUDIT_SUMMARY]: clipText(summary, LIMITS.auditSearchChars) });
 }
 
 /** Records what became of the request's change. A follow-up write doesn't replace the result of the first. */
-export function noteResult(result: AuditResult): void {
-  annotate({ [AUDIT_RESULT]: currentNote(AUDIT_RESULT) ?? result });
+export function recordAuditResult(result: AuditResult): void {
+  annotateAudit({ [AUDIT_RESULT]: getCurrentAnnotation(AUDIT_RESULT) ?? result });
 }
 
-export function currentNote(name: string): string | undefined {
+export function getCurrentAnnotation(name: string): string | undefined {
   return annotationStorage.getStore()?.notes?.[name];
 }
 
-export function currentReason(): string | undefined {
-  return currentNote(AUDIT_REASON);
+export function getCurrentReason(): string | undefined {
+  return getCurrentAnnotation(AUDIT_REASON);
 }
 
 /**
  * Converts the `Colonnade-Reason` header to an audit annotation.
  * @throws ColonnadeError `bad_request`
  */
-export function readReason(header: string | string[] | undefined): Record<string, string> {
+export function parseReasonHeader(header: string | string[] | undefined): Record<string, string> {
   if (header === undefined) return {};
   const reason = decode(String(header))?.trim();
   if (reason === undefined) throw createReasonError('must be percent-encoded UTF-8');

@@ -1,5 +1,5 @@
 import { ColonnadeError, type ErrorOptions } from '@colonnade/contracts';
 
-export function refuse(field: string, reason: string, options?: ErrorOptions): ColonnadeError {
+export function createFieldError(field: string, reason: string, options?: ErrorOptions): ColonnadeError {
   return new ColonnadeError('unprocessable', `${field}: ${reason}`, { ...options, field });
 }

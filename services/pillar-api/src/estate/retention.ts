@@ -3,8 +3,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, Retention } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
-import { holdLease, type LeaseTerms } from '@colonnade/service-kit/jobs';
-import type { Events } from '../telemetry.ts';
+import { holdLease, type JobLeaseOptions } from '@colonnade/service-kit/jobs';
+import type { Telemetry } from '../telemetry.ts';
 
 export type RetentionSettings = {
   /** How many recent versions of each pillar to keep, or undefined to keep all. */
@@ -46,13 +46,13 @@ type Deps = {
   store: Pick<EstateStore, 'trimHistory'>;
   auditor: Auditor;
   dateGuard: DateGuard;
-  events: Pick<Events, 'historyTrimmed'>;
-  lease: LeaseTerms;
+  events: Pick<Telemetry, 'historyTrimmed'>;
+  lease: JobLeaseOptions;
   /** Removes the proposals that ended before a time. */
   removeProposals(beforeMs: number, signal: AbortSignal): Promise<void>;
 };
 
-export function createRetention(settings: RetentionSettings, deps: Deps): HistoryRetention {
+export function createHistoryRetention(settings: RetentionSettings, deps: Deps): HistoryRetention {
   let after: string | undefined;
   let isRunning = false;
 

@@ -1,19 +1,19 @@
 import {
   ColonnadeError,
   clipText,
-  type SchemaPlace,
+  formatSchemaId,
   type SchemaRequirements,
-  schemaIdOf,
+  type SchemaTarget,
 } from '@colonnade/contracts';
-import { type SchemaDraft, wholeRecord } from '@colonnade/estate-store';
-import { objectOf, orderedText, parseValue, type Value } from '@colonnade/value';
+import { requireAllFields, type SchemaDraft } from '@colonnade/estate-store';
+import { parseValue, stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
 import { findUnknownKeyword } from '../schemas/keywords.ts';
 
 // Converts a pillar schema between its stored form and the form that users write.
 
 /** @throws ColonnadeError `unprocessable` for a misspelled keyword, which would silently check nothing */
 export function draftSchema(
-  place: SchemaPlace,
+  place: SchemaTarget,
   { required = false, schema = true }: SchemaRequirements,
 ): SchemaDraft {
   const unknownKeyword = findUnknownKeyword(schema);
@@ -24,15 +24,18 @@ export function draftSchema(
     });
   }
   const { collectionId, name } = place;
-  const [id, document] = [schemaIdOf(place), orderedText(schema)];
-  return wholeRecord('schema.put', { id, collectionId, name, isRequired: required, document });
+  const [id, document] = [formatSchemaId(place), stringifyOrdered(schema)];
+  return requireAllFields('schema.put', { id, collectionId, name, isRequired: required, document });
 }
 
-export function demandsOf({ isRequired, document }: SchemaDraft): { required: boolean; schema: Value } {
+export function toSchemaRequirements({ isRequired, document }: SchemaDraft): {
+  required: boolean;
+  schema: Value;
+} {
   return { required: isRequired, schema: parseValue(document) };
 }
 
 /** Combines `required` and `schema` into one value for comparison and display. */
-export function schemaForm(draft: SchemaDraft): Value {
-  return objectOf(Object.entries(demandsOf(draft)));
+export function toSchemaForm(draft: SchemaDraft): Value {
+  return toOrderedObject(Object.entries(toSchemaRequirements(draft)));
 }

@@ -2,7 +2,7 @@
 import type { PlannedMove, ProposalState, ProposalView } from '@colonnade/contracts';
 import type { EstateStore, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
 import type { Person } from '../auth/person.ts';
-import { everyRow } from './estate.ts';
+import { iterateRows } from './estate.ts';
 import type { FileSecrets } from './pipeline-types.ts';
 
 type Store = Pick<EstateStore, 'listProposals'>;
@@ -10,7 +10,7 @@ type Store = Pick<EstateStore, 'listProposals'>;
 type Approval = { person: Person; digest: string; atMs: number; reason?: string | undefined };
 
 /** The details needed to show a write later, once the proposal's content is gone. */
-export type Trace = {
+export type ProposalTrace = {
   pids: readonly string[];
   /** The changes to records other than pillars, each as the JSON of a `ChangeRow`. */
   rows: readonly string[];
@@ -32,7 +32,7 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
   /** The sources of the moves in `changes`. They are kept apart because earlier releases reject a row with a new field. */
   moves?: readonly PlannedMove[] | undefined;
   /** Missing in proposals from before 0.4.0. */
-  trace?: Trace;
+  trace?: ProposalTrace;
   /** The tick of an emergency write, once an acknowledgment has changed the record's own tick. */
   writtenTick?: number | undefined;
   /** For `apply`: identifies the plan and the state of the repository that it was made against. */
@@ -49,23 +49,24 @@ type ProposalDetails = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 
   approvals: readonly Approval[];
   /** For an emergency change: who has acknowledged it under which protection. `ended` is set once none is left. */
   acknowledged?: readonly { protection: string; by: string; atMs: number }[];
-  ended?: { by: string; atMs: number; reason?: string | undefined; how?: Closing | undefined };
+  ended?: { by: string; atMs: number; reason?: string | undefined; how?: ProposalCloseKind | undefined };
 };
 
 /** `used` means that an apply stored the proposal's secrets. None is recorded if another side effect closed it. */
-export type Closing = 'withdrawn' | 'rejected' | 'used';
+export type ProposalCloseKind = 'withdrawn' | 'rejected' | 'used';
 
 export type Proposal = Omit<ProposalRecord, 'about'> & ProposalDetails;
 
-export function readProposal({ about, ...record }: ProposalRecord): Proposal {
+export function parseProposal({ about, ...record }: ProposalRecord): Proposal {
   return { ...record, ...JSON.parse(about) };
 }
 
 /** Yields the proposals in one state, or all of them, newest first. */
-export async function* everyProposal(store: Store, state?: ProposalState): AsyncGenerator<Proposal> {
-  for await (const record of everyRow((page) => store.listProposals(state, page))) yield readProposal(record);
+export async function* iterateProposals(store: Store, state?: ProposalState): AsyncGenerator<Proposal> {
+  for await (const record of iterateRows((page) => store.listProposals(state, page)))
+    yield parseProposal(record);
 }
 
 export function readOpenProposals(store: Store): Promise<Proposal[]> {
-  return Array.fromAsync(everyProposal(store, 'open'));
+  return Array.fromAsync(iterateProposals(store, 'open'));
 }

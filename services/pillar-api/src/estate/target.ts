@@ -2,7 +2,7 @@ import {
   ColonnadeError,
   collectionTarget,
   minionTarget,
-  missing,
+  missingRecordOptions,
   type PillarCreate,
   type ResolvedTarget,
   ROOT_TGT_ID,
@@ -13,7 +13,7 @@ import {
   zMinionId,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { refuse } from './refuse.ts';
+import { createFieldError } from './refuse.ts';
 
 type TargetRequest = Pick<
   PillarCreate,
@@ -53,7 +53,7 @@ export async function resolveTarget(
 function resolveRoot(request: TargetRequest): ResolvedTarget {
   assertNoFields(request, ['minion_id', 'master', 'collection_id']);
   if (request.tgt_id !== undefined && request.tgt_id !== ROOT_TGT_ID) {
-    throw refuse('tgt_id', `for a root pillar, it must be "${ROOT_TGT_ID}" or left out`);
+    throw createFieldError('tgt_id', `for a root pillar, it must be "${ROOT_TGT_ID}" or left out`);
   }
   return { ...rootTarget, pillarenv: request.env ?? rootTarget.pillarenv };
 }
@@ -62,19 +62,22 @@ function resolveRoot(request: TargetRequest): ResolvedTarget {
  * Rejects an environment that no master lists, since its pillars would reach no minion.
  * @throws ColonnadeError `unprocessable`
  */
-export async function requireListed(
+export async function requireListedEnv(
   store: Pick<EstateStore, 'listMasters'>,
   env = rootTarget.pillarenv,
 ): Promise<void> {
   if (env === rootTarget.pillarenv || (await store.listMasters()).some(({ envs }) => envs.includes(env)))
     return;
-  throw refuse('env', 'no master lists this environment; add it with: colonnade master set ID --env NAME');
+  throw createFieldError(
+    'env',
+    'no master lists this environment; add it with: colonnade master set ID --env NAME',
+  );
 }
 
 async function resolveMinion(estate: Lookup, request: TargetRequest): Promise<ResolvedTarget> {
   assertNoFields(request, ['collection_id']);
   const minionId = parseTargetId(request, 'minion_id', zMinionId);
-  if (request.master === undefined) throw refuse('master', 'is required for a minion pillar');
+  if (request.master === undefined) throw createFieldError('master', 'is required for a minion pillar');
   if ((await estate.getMaster(request.master)) === undefined) {
     throw new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
   }
@@ -89,7 +92,8 @@ async function resolveCollection(estate: Lookup, request: TargetRequest): Promis
   assertNoFields(request, ['minion_id', 'master']);
   const id = parseTargetId(request, 'collection_id', zCollectionId);
   const collection = await estate.getCollection(id);
-  if (collection === undefined) throw refuse('collection_id', 'no such collection', missing('collection'));
+  if (collection === undefined)
+    throw createFieldError('collection_id', 'no such collection', missingRecordOptions('collection'));
   return collectionTarget(id, collection.owner);
 }
 
@@ -100,8 +104,9 @@ async function requireTgtId(
 ): Promise<string> {
   assertNoFields(request, ['minion_id', 'master', 'collection_id']);
   const id = request.tgt_id;
-  if (id === undefined) throw refuse('tgt_id', `is required for a ${request.tgt_type} pillar`);
-  if ((await find(id)) === undefined) throw refuse('tgt_id', `no such ${kind}`, missing(kind));
+  if (id === undefined) throw createFieldError('tgt_id', `is required for a ${request.tgt_type} pillar`);
+  if ((await find(id)) === undefined)
+    throw createFieldError('tgt_id', `no such ${kind}`, missingRecordOptions(kind));
   return id;
 }
 
@@ -112,12 +117,12 @@ function parseTargetId(
   schema: typeof zMinionId | typeof zCollectionId,
 ): string {
   const id = request[field] ?? request.tgt_id;
-  if (id === undefined) throw refuse(field, `is required for a ${request.tgt_type} pillar`);
+  if (id === undefined) throw createFieldError(field, `is required for a ${request.tgt_type} pillar`);
   if (request.tgt_id !== undefined && request.tgt_id !== id)
-    throw refuse('tgt_id', `does not match ${field}`);
+    throw createFieldError('tgt_id', `does not match ${field}`);
   const result = schema.safeParse(id);
   if (result.success) return id;
-  throw refuse(
+  throw createFieldError(
     request[field] === undefined ? 'tgt_id' : field,
     result.error.issues[0]?.message ?? 'not valid',
   );
@@ -125,5 +130,6 @@ function parseTargetId(
 
 function assertNoFields(request: TargetRequest, fields: readonly (keyof TargetRequest)[]): void {
   const unexpected = fields.find((field) => request[field] !== undefined);
-  if (unexpected !== undefined) throw refuse(unexpected, `is not allowed for a ${request.tgt_type} pillar`);
+  if (unexpected !== undefined)
+    throw createFieldError(unexpected, `is not allowed for a ${request.tgt_type} pillar`);
 }

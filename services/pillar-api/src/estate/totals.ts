@@ -1,10 +1,10 @@
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import { estateTotals } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
 /** The bus endpoint that reports estate totals for a generation's log. */
-export function totalsRoute(store: Pick<EstateStore, 'countMinions' | 'countPillarsNamed'>): Route {
-  return route(estateTotals, async () => ({
+export function createTotalsRoute(store: Pick<EstateStore, 'countMinions' | 'countPillarsNamed'>): Route {
+  return createRoute(estateTotals, async () => ({
     nodes: await store.countMinions(),
     rules: await store.countPillarsNamed('rule/'),
     directives: await store.countPillarsNamed('directive/'),

@@ -1,5 +1,5 @@
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 
 type Ability = Awaited<ReturnType<Bus['listServices']>>[number]['abilities'][number];
 
@@ -39,6 +39,6 @@ export async function requireUpgraded(
   );
   if (olderServices.length === 0) return;
   const names = [...new Set(olderServices.map(({ name }) => name))].join(' and ');
-  const reason = `${quantity(olderServices.length, 'process', 'processes')} of an earlier release ${consequence}: ${names}`;
+  const reason = `${formatQuantity(olderServices.length, 'process', 'processes')} of an earlier release ${consequence}: ${names}`;
   throw new ColonnadeError('conflict', `${reason}. Upgrade all services first`);
 }

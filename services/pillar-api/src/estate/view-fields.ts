@@ -4,30 +4,33 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 
 /** The only place where a secret's value is replaced with the mask. */
-export function shownValue(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
+export function toDisplayValue(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
   return pillar.isSecret ? SECRET_MASK : pillar.value;
 }
 
 /** Returns the `outline` and `hidden` fields of a pillar that has an outline. Outlines never contain secrets. */
-export function outlineFields({ value }: Pick<PillarRecord, 'value'>): { outline?: Value; hidden?: boolean } {
+export function toOutlineFields({ value }: Pick<PillarRecord, 'value'>): {
+  outline?: Value;
+  hidden?: boolean;
+} {
   const outline = readOutline(value);
   return outline === undefined ? {} : { outline: outline.value, hidden: outline.hidden };
 }
 
 /** Returns the content that a response shows for a pillar, for measuring page size. */
-export function shownContent(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
-  return readOutline(pillar.value)?.value ?? shownValue(pillar);
+export function toDisplayContent(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
+  return readOutline(pillar.value)?.value ?? toDisplayValue(pillar);
 }
 
-export function viewTime(epochMs: number): string {
+export function toIsoTime(epochMs: number): string {
   return new Date(epochMs).toISOString();
 }
 
-export function viewOptionalTime(epochMs: number | undefined): string | null {
-  return epochMs === undefined ? null : viewTime(epochMs);
+export function toOptionalIsoTime(epochMs: number | undefined): string | null {
+  return epochMs === undefined ? null : toIsoTime(epochMs);
 }
 
 /** Returns a master's `serve` field. `live` is always omitted, so that older programs see nothing new. */
-export function serveField(serve: 'live' | 'generation' | undefined): { serve?: 'generation' } {
+export function toServeField(serve: 'live' | 'generation' | undefined): { serve?: 'generation' } {
   return serve === 'generation' ? { serve } : {};
 }

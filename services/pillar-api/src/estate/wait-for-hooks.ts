@@ -1,4 +1,4 @@
-import { type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, restartCall } from '@colonnade/contracts';
 
 /** Longer than the usual request timeout, because hooks call other systems. */
 const HOOKS_BUDGET_S = 60;
@@ -9,9 +9,9 @@ const HOOKS_BUDGET_S = 60;
  * @throws any error from `runHooks`; ColonnadeError `unavailable` with the advice on timeout
  */
 export async function waitForHooks<T>(
-  call: Call,
+  call: CallContext,
   advice: string,
-  runHooks: (call: Call) => Promise<T>,
+  runHooks: (call: CallContext) => Promise<T>,
 ): Promise<T> {
   const startedMs = performance.now();
   try {

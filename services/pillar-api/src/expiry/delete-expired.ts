@@ -1,8 +1,8 @@
 import type { Auditor } from '@colonnade/audit';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
-import { actorNamed } from '../estate/pipeline-types.ts';
-import type { Expired } from './find-expired.ts';
+import { createNamedActor } from '../estate/pipeline-types.ts';
+import type { ExpiredRecord } from './find-expired.ts';
 
 type Deps = { estate: Estate; auditor: Auditor };
 
@@ -13,7 +13,7 @@ const MAX_DELETIONS_PER_ROUND = 1000;
 /** @throws ColonnadeError if the store or the audit stream fails */
 export async function deleteExpired(
   deps: Deps,
-  records: AsyncIterable<Expired>,
+  records: AsyncIterable<ExpiredRecord>,
   signal: AbortSignal,
 ): Promise<void> {
   let count = 0;
@@ -25,10 +25,10 @@ export async function deleteExpired(
 
 async function deleteRecord(
   { estate, auditor }: Deps,
-  { resource, name, path, deletion }: Expired,
+  { resource, name, path, deletion }: ExpiredRecord,
 ): Promise<void> {
   try {
-    await estate.submit({ door: 'automatic', actor: actorNamed(SYSTEM_ACTOR), ...deletion });
+    await estate.submit({ door: 'automatic', actor: createNamedActor(SYSTEM_ACTOR), ...deletion });
   } catch (error) {
     // A user or another process got there first.
     if (['not_found', 'precondition_failed'].includes(toColonnadeError(error).code)) return;

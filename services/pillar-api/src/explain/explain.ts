@@ -1,24 +1,24 @@
 import { type Bus, isOverMaxPayload } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
-  type Explained,
+  type ExplainResponse,
   LIMITS,
   mergerExplain,
   SECRET_MASK,
   type zScopeRestore,
 } from '@colonnade/contracts';
-import type { EstateStore, VersionMark } from '@colonnade/estate-store';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import type { EstateStore, VersionMetadata } from '@colonnade/estate-store';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
-import { readPlaceThen } from './former-place.ts';
+import { readPastPlacement } from './former-place.ts';
 import { explainMergedKeys } from './merged-keys.ts';
 import { explainOutlines } from './outlines.ts';
-import { openPast } from './past.ts';
-import type { FindPillar, SupposedChange } from './supposed-changes.ts';
+import { openPastView } from './past.ts';
+import type { FindPillar, ResolvedPreviewChange } from './supposed-changes.ts';
 
 type ExplainRequest = z.output<typeof mergerExplain.request>;
-type Key = Explained['keys'][number];
+type Key = ExplainResponse['keys'][number];
 type Deps = {
   store: Pick<
     EstateStore,
@@ -33,10 +33,10 @@ type Deps = {
     | 'listVersions'
   >;
   bus: Pick<Bus, 'request'>;
-  call: Call;
+  call: CallContext;
 };
 /** Resolves a preview's changes against the pillars as they were at the moment being explained. */
-type ResolveChanges = (find: FindPillar) => Promise<readonly SupposedChange[]>;
+type ResolveChanges = (find: FindPillar) => Promise<readonly ResolvedPreviewChange[]>;
 
 /** The number of versions to read concurrently. */
 const READ_CONCURRENCY = 20;
@@ -50,7 +50,7 @@ export async function explainNow(
   deps: Deps,
   request: ExplainRequest,
   resolveChanges: ResolveChanges,
-): Promise<Explained> {
+): Promise<ExplainResponse> {
   const { store } = deps;
   const changes = await resolveChanges((...place) => store.findPillar(...place));
   const explanation = await fetchExplanation(deps, { ...request, ...withoutValues(changes) });
@@ -61,23 +61,23 @@ export async function explainNow(
 /**
  * Like explainNow, but uses the pillars, memberships and collections from an earlier clock or time, and sends the
  * merger those scopes. Tasks have no history.
- * @throws ColonnadeError see explainNow and openPast
+ * @throws ColonnadeError see explainNow and openPastView
  */
 export async function explainPast(
   deps: Deps & { store: Pick<EstateStore, 'readStates'> },
   currentRequest: ExplainRequest,
   resolveChanges: ResolveChanges,
   at: z.output<typeof zScopeRestore>['at'],
-): Promise<Explained> {
-  const placement = await readPlaceThen(deps.store, currentRequest, at);
+): Promise<ExplainResponse> {
+  const placement = await readPastPlacement(deps.store, currentRequest, at);
   const { asked: request, scopes, gap } = await findScopes(deps, currentRequest, placement.former);
-  const past = await openPast(deps.store, at, scopes, placement.ends);
+  const past = await openPastView(deps.store, at, scopes, placement.ends);
   const gaps = gap === undefined ? placement.gapsAt(past.tick) : [gap];
   const changes = await resolveChanges(async (tgtType, tgtId, name, pillarenv) => {
     const marks = await past.scope(pillarenv);
     return marks.find((mark) => mark.tgtType === tgtType && mark.tgtId === tgtId && mark.name === name);
   });
-  const marksByScope = new Map<string, readonly VersionMark[]>();
+  const marksByScope = new Map<string, readonly VersionMetadata[]>();
   for (const scope of scopes) marksByScope.set(scope, await past.scope(scope));
   const explanation = await fetchExplanation(deps, {
     ...request,
@@ -130,8 +130,8 @@ async function findScopes(
 
 async function withMerges(
   { store }: Deps,
-  explanation: Explained,
-  changes: readonly SupposedChange[],
+  explanation: ExplainResponse,
+  changes: readonly ResolvedPreviewChange[],
   request: ExplainRequest,
 ) {
   const omitValues = request.omit_values === true;
@@ -153,13 +153,13 @@ async function fetchExplanation({ bus, call }: Deps, request: ExplainRequest) {
   });
 }
 
-function withoutValues(changes: readonly SupposedChange[]): Pick<ExplainRequest, 'changes'> {
+function withoutValues(changes: readonly ResolvedPreviewChange[]): Pick<ExplainRequest, 'changes'> {
   return changes.length === 0
     ? {}
     : { changes: changes.map(({ value: _, outline: __, ...change }) => change) };
 }
 
-function withoutVersion({ pid, tgtType, tgtId, name, isSecret }: VersionMark) {
+function withoutVersion({ pid, tgtType, tgtId, name, isSecret }: VersionMetadata) {
   return { pid, tgt_type: tgtType, tgt_id: tgtId, name, is_secret: isSecret };
 }
 
@@ -167,7 +167,7 @@ function withoutVersion({ pid, tgtType, tgtId, name, isSecret }: VersionMark) {
 async function readValues(
   store: Deps['store'],
   keys: readonly Key[],
-  marks: ReadonlyMap<string, VersionMark>,
+  marks: ReadonlyMap<string, VersionMetadata>,
 ): Promise<Map<string, Value>> {
   const marksToRead = keys.flatMap(({ winner }) => {
     const mark = winner.change === undefined ? marks.get(winner.pid ?? '') : undefined;
@@ -185,7 +185,7 @@ async function readValues(
           'the history was purged or trimmed during this request: try again',
         );
       }
-      remainingBytes -= canonicalBytes(version.value).length;
+      remainingBytes -= toCanonicalBytes(version.value).length;
       values.set(version.pid, version.value);
     }
     if (remainingBytes < 0)
@@ -198,7 +198,7 @@ async function readValues(
 function toDisplayKey(
   key: Key,
   stored: Value,
-  changes: readonly SupposedChange[],
+  changes: readonly ResolvedPreviewChange[],
   request: ExplainRequest,
 ): Key {
   const { change } = key.winner;

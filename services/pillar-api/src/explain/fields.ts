@@ -1,38 +1,45 @@
 import { type ExplainedField, isWholeSecret, readOutline, SECRET_MASK } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import {
-  type Fault,
-  isStandIn,
+  isSecretStandIn,
   type LayeredKey,
+  type MarkerProblem,
   mergeValues,
-  type Resolution,
+  type OutlineResolution,
   traceMerge,
 } from '@colonnade/merge';
-import { entriesOf, isMapping, keysOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
+import {
+  isMapping,
+  orderedEntries,
+  orderedKeys,
+  toOrderedObject,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
 import {
   findField,
-  generatedNameOf,
+  formatFieldPath,
+  formatReference,
+  getGeneratedPillarName,
+  getMarkerTag,
   isMarker,
   isScalarTag,
-  markersIn,
-  outlineOf,
-  type Reference,
-  referencesOf,
-  type Step,
-  tagOf,
-  writePath,
-  writeReference,
+  listMarkerReferences,
+  listMarkers,
+  type PathStep,
+  type PillarReference,
+  valueToOutline,
 } from '@colonnade/value/outline';
 
 type FindKey = (name: string) => LayeredKey | undefined;
 type Target = NonNullable<ExplainedField['refers_to']>[number];
-type TargetLookup = { find: FindKey; describe: (reference: Reference) => Target };
+type TargetLookup = { find: FindKey; describe: (reference: PillarReference) => Target };
 
 /** Looks up the targets of one minion's references, tracing each target only once. */
-export function targetsOf(find: FindKey): TargetLookup {
+export function createTargetLookup(find: FindKey): TargetLookup {
   const cache = new Map<string, Target>();
-  const describe = (reference: Reference): Target => {
-    const path = writeReference(reference.name, reference.keys);
+  const describe = (reference: PillarReference): Target => {
+    const path = formatReference(reference.name, reference.keys);
     const target = cache.get(path) ?? { name: reference.name, path, from: findOrigins(reference, find) };
     cache.set(path, target);
     return target;
@@ -45,13 +52,13 @@ export function targetsOf(find: FindKey): TargetLookup {
  */
 export function describeFields(
   key: LayeredKey,
-  resolution: Resolution,
-  problems: readonly Fault[],
+  resolution: OutlineResolution,
+  problems: readonly MarkerProblem[],
   targets: TargetLookup,
 ): ExplainedField[] {
   const { layers, strategy } = key;
   const allEnvs = layers.map(({ pillarenv }) => pillarenv);
-  const reasons = new Map(problems.map(({ path, reason }) => [writePath(path), reason]));
+  const reasons = new Map(problems.map(({ path, reason }) => [formatFieldPath(path), reason]));
   if (
     layers.some(isWholeSecret) ||
     (reasons.has('') && !isMarker(getLayerOutline(layers.at(-1) as PillarRecord)))
@@ -74,7 +81,7 @@ export function describeFields(
   }));
   const owners = new Map(
     contributions.flatMap(({ value, layer }) =>
-      markersIn(value).map(({ marker, path }) => [marker, { layer, path }] as const),
+      listMarkers(value).map(({ marker, path }) => [marker, { layer, path }] as const),
     ),
   );
   const merged = mergeValues(
@@ -82,14 +89,15 @@ export function describeFields(
     strategy,
     isMarker,
   );
-  const resolved = resolution.isMarked ? resolution.value : outlineOf(resolution.value);
+  const resolved = resolution.isMarked ? resolution.value : valueToOutline(resolution.value);
 
-  function* describe(steps: readonly Step[], from: string[]): Generator<ExplainedField> {
+  function* describe(steps: readonly PathStep[], from: string[]): Generator<ExplainedField> {
     const rawValue = getValueAt(merged, steps);
-    const path = writePath(steps);
-    const owner = isMarker(rawValue) && !isScalarTag(tagOf(rawValue)) ? owners.get(rawValue) : undefined;
-    if (!isMarker(rawValue) && markersIn(rawValue).some(({ tag }) => !isScalarTag(tag))) {
-      const childSteps = Array.isArray(rawValue) ? rawValue.keys() : keysOf(Object(rawValue));
+    const path = formatFieldPath(steps);
+    const owner =
+      isMarker(rawValue) && !isScalarTag(getMarkerTag(rawValue)) ? owners.get(rawValue) : undefined;
+    if (!isMarker(rawValue) && listMarkers(rawValue).some(({ tag }) => !isScalarTag(tag))) {
+      const childSteps = Array.isArray(rawValue) ? rawValue.keys() : orderedKeys(Object(rawValue));
       for (const step of childSteps) yield* describe([...steps, step], from);
       return;
     }
@@ -105,23 +113,23 @@ export function describeFields(
 function describeMarker(
   marker: ValueObject,
   layer: PillarRecord,
-  path: readonly Step[],
+  path: readonly PathStep[],
   { find, describe }: TargetLookup,
 ): Partial<ExplainedField> {
-  const targets = referencesOf(marker).map(describe);
+  const targets = listMarkerReferences(marker).map(describe);
   const generatedLayer =
-    tagOf(marker) === '!generate' ? find(generatedNameOf(marker) ?? '')?.layers[0] : undefined;
+    getMarkerTag(marker) === '!generate' ? find(getGeneratedPillarName(marker) ?? '')?.layers[0] : undefined;
   return {
     from: [layer.pillarenv],
     marker,
-    ...(layer.pid !== '' && { pid: layer.pid, field: writePath(path) }),
+    ...(layer.pid !== '' && { pid: layer.pid, field: formatFieldPath(path) }),
     ...(generatedLayer !== undefined && { generated_pid: generatedLayer.pid }),
     ...(targets.length > 0 && { refers_to: targets }),
   };
 }
 
 /** Returns the environments that contribute to a reference's target. */
-function findOrigins({ name, keys }: Reference, find: FindKey): string[] {
+function findOrigins({ name, keys }: PillarReference, find: FindKey): string[] {
   const { layers = [], strategy = 'whole' } = find(name) ?? {};
   const contributions = layers.flatMap((layer) => {
     const field = isWholeSecret(layer) ? undefined : findField(getLayerOutline(layer), keys);
@@ -138,21 +146,21 @@ const plainOutlines = new WeakMap<PillarRecord, Value>();
 function getLayerOutline(layer: PillarRecord): Value {
   const stored = readOutline(layer.value);
   if (stored !== undefined) return stored.value;
-  return plainOutlines.get(layer) ?? plainOutlines.set(layer, outlineOf(layer.value)).get(layer) ?? null;
+  return plainOutlines.get(layer) ?? plainOutlines.set(layer, valueToOutline(layer.value)).get(layer) ?? null;
 }
 
-function getValueAt(value: Value, steps: readonly Step[]): Value {
-  return steps.reduce<Value>((node, step) => (node as Record<Step, Value> | null)?.[step] ?? null, value);
+function getValueAt(value: Value, steps: readonly PathStep[]): Value {
+  return steps.reduce<Value>((node, step) => (node as Record<PathStep, Value> | null)?.[step] ?? null, value);
 }
 
 /** Returns the same object if it contains no secrets, so callers can compare by identity. */
 function mask(value: Value): Value {
-  if (isStandIn(value)) return SECRET_MASK;
+  if (isSecretStandIn(value)) return SECRET_MASK;
   if (Array.isArray(value)) {
     const items = value.map(mask);
     return items.every((item, i) => item === value[i]) ? value : items;
   }
   if (!isMapping(value)) return value;
-  const members = entriesOf(value).map(([key, member]) => [key, mask(member)] as const);
-  return members.every(([key, member]) => member === value[key]) ? value : objectOf(members);
+  const members = orderedEntries(value).map(([key, member]) => [key, mask(member)] as const);
+  return members.every(([key, member]) => member === value[key]) ? value : toOrderedObject(members);
 }

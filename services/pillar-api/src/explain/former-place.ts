@@ -1,5 +1,5 @@
-import type { FormerPlace } from '@colonnade/contracts';
-import type { CollectionRecord, EstateStore, State, VersionMark } from '@colonnade/estate-store';
+import type { PastMemberships } from '@colonnade/contracts';
+import type { CollectionRecord, EstateStore, RecordState, VersionMetadata } from '@colonnade/estate-store';
 import { AUTO_ENV } from '@colonnade/merge';
 
 type MinionQuery = {
@@ -8,13 +8,13 @@ type MinionQuery = {
   pillarenv: string;
   collections?: string[] | undefined;
 };
-type PickedState = { what: string; state: State<{ tick: number }> };
+type PickedState = { what: string; state: RecordState<{ tick: number }> };
 
 type PastPlacement = {
   /** Undefined if nothing has changed since then, or if the minion did not exist. */
-  former: FormerPlace | undefined;
+  former: PastMemberships | undefined;
   /** The next change to each record. When a time is converted to a tick, the result precedes all of these. */
-  ends: Pick<VersionMark, 'tick' | 'updatedAtMs'>[];
+  ends: Pick<VersionMetadata, 'tick' | 'updatedAtMs'>[];
   /** Returns one sentence for each record that is unknown at this tick. */
   gapsAt(tick: number): string[];
 };
@@ -23,14 +23,17 @@ type PastPlacement = {
  * Reads a minion's memberships, their ancestors and its master's environments as of a clock or time. If the history has
  * a gap, the next known state is used.
  */
-export async function readPlaceThen(
+export async function readPastPlacement(
   store: Pick<EstateStore, 'readStates'>,
   query: MinionQuery,
   at: number | string,
 ): Promise<PastPlacement> {
   const picked: PickedState[] = [];
   const missingNotes: string[] = [];
-  const pick = <R extends { tick: number }>(label: string, states: readonly State<R>[]): R | undefined => {
+  const pick = <R extends { tick: number }>(
+    label: string,
+    states: readonly RecordState<R>[],
+  ): R | undefined => {
     const state = states.find(
       ({ end }) => end === undefined || (typeof at === 'number' ? end.tick > at : end.atMs > Date.parse(at)),
     );
@@ -64,7 +67,7 @@ export async function readPlaceThen(
   const nextChanges = picked.flatMap(({ state: { end } }) =>
     end ? [{ tick: end.tick, updatedAtMs: end.atMs }] : [],
   );
-  const former: FormerPlace = {
+  const former: PastMemberships = {
     collections: minion.collections.filter((id) => tree.get(id) !== undefined),
     ...(minion.byRule && { by_rule: [...minion.byRule] }),
     tree: [...tree.values()]

@@ -1,10 +1,10 @@
-import { ColonnadeError, type Explained, LIMITS } from '@colonnade/contracts';
+import { ColonnadeError, type ExplainResponse, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
-import { canonicalBytes } from '@colonnade/value';
+import { toCanonicalBytes } from '@colonnade/value';
 import { pickSnapshot } from '../estate/read-snapshot.ts';
-import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
+import { toDisplayContent, toDisplayValue, toIsoTime, toOutlineFields } from '../estate/view-fields.ts';
 
-type Origin = Explained['keys'][number]['winner'];
+type Origin = ExplainResponse['keys'][number]['winner'];
 type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
 
 /**
@@ -13,24 +13,24 @@ type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
  */
 export async function describeLayers(
   store: Store & Pick<EstateStore, 'readReasons'>,
-  explanation: Explained,
+  explanation: ExplainResponse,
   omitValues: boolean,
-): Promise<Explained> {
-  const find = await openVersions(store, explanation);
+): Promise<ExplainResponse> {
+  const find = await createVersionFinder(store, explanation);
   let remainingBytes: number = LIMITS.natsPayloadBytes;
   const describe = async (origin: Origin): Promise<Origin> => {
     const pillar = origin.pid === null || origin.change !== undefined ? undefined : await find(origin.pid);
     if (pillar === undefined) return origin;
     const { tick: version, updatedBy: by, isSecret: is_secret } = pillar;
-    const described = { ...origin, version, by, at: viewTime(pillar.updatedAtMs), is_secret };
+    const described = { ...origin, version, by, at: toIsoTime(pillar.updatedAtMs), is_secret };
     if (omitValues || pillar.purged === true) return described;
-    const value = shownValue(pillar);
-    remainingBytes -= canonicalBytes(shownContent(pillar)).length;
-    if (remainingBytes >= 0) return { ...described, value, ...outlineFields(pillar) };
+    const value = toDisplayValue(pillar);
+    remainingBytes -= toCanonicalBytes(toDisplayContent(pillar)).length;
+    if (remainingBytes >= 0) return { ...described, value, ...toOutlineFields(pillar) };
     const message = `values: the layers exceed ${LIMITS.natsPayloadBytes / 2 ** 20} MiB: retry with values=omit`;
     throw new ColonnadeError('unprocessable', message, { field: 'values' });
   };
-  const keys: Explained['keys'] = [];
+  const keys: ExplainResponse['keys'] = [];
   for (const key of explanation.keys) {
     const winner = await describe(key.winner);
     keys.push({ ...key, winner, overrode: await Promise.all(key.overrode.map(describe)) });
@@ -55,7 +55,7 @@ export async function describeLayers(
  * Returns a function that finds a pillar's version at the explanation's clock. Unchanged pillars come from one
  * snapshot, and the rest are read individually.
  */
-export async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
+export async function createVersionFinder(store: Store, { scopes, clock, at = clock }: ExplainResponse) {
   const snapshot = await pickSnapshot(store, { scopes });
   const pillars = new Map([...snapshot.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
   return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {

@@ -1,18 +1,18 @@
 import {
   ColonnadeError,
-  type Explained,
+  type ExplainResponse,
   LIMITS,
-  MERGE_OPTIONS,
+  MERGE_OPTIONS_PILLAR,
   type MergeStrategy,
   readMergeOptions,
   SECRET_MASK,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { mergeValues, strategyOf, traceMerge } from '@colonnade/merge';
-import { canonicalBytes, type Value } from '@colonnade/value';
-import type { SupposedChange } from './supposed-changes.ts';
+import { mergeValues, resolveMergeStrategy, traceMerge } from '@colonnade/merge';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
+import type { ResolvedPreviewChange } from './supposed-changes.ts';
 
-type Key = Explained['keys'][number];
+type Key = ExplainResponse['keys'][number];
 type Store = Pick<EstateStore, 'getPillar' | 'getVersion'>;
 /** One environment's contribution to a key. `value` is undefined if it is secret or purged. */
 type Contribution = { origin: string; isSecret: boolean; value: Value | undefined };
@@ -24,11 +24,11 @@ type Contribution = { origin: string; isSecret: boolean; value: Value | undefine
  */
 export async function explainMergedKeys(
   store: Store,
-  explanation: Explained,
-  changes: readonly SupposedChange[],
+  explanation: ExplainResponse,
+  changes: readonly ResolvedPreviewChange[],
   omitValues: boolean,
-): Promise<Explained> {
-  const options = explanation.keys.find(({ name }) => name === MERGE_OPTIONS);
+): Promise<ExplainResponse> {
+  const options = explanation.keys.find(({ name }) => name === MERGE_OPTIONS_PILLAR);
   if (options === undefined) return explanation;
   const readContributions = ({ winner, overrode }: Key) =>
     Promise.all(
@@ -40,12 +40,12 @@ export async function explainMergedKeys(
   const keys: Key[] = [];
   let remainingBytes: number = LIMITS.natsPayloadBytes;
   for (const key of explanation.keys) {
-    const merge = key === options ? 'deep' : strategyOf(key.name, strategies(key.name));
+    const merge = key === options ? 'deep' : resolveMergeStrategy(key.name, strategies(key.name));
     const isMerged = merge !== 'whole' && key.overrode.length > 0;
     const explainedKey = isMerged
       ? buildMergedKey(key, await readContributions(key), merge, omitValues)
       : key;
-    remainingBytes -= canonicalBytes(explainedKey.value).length;
+    remainingBytes -= toCanonicalBytes(explainedKey.value).length;
     if (remainingBytes < 0) throw new ColonnadeError('too_large', 'the merged values');
     keys.push(explainedKey);
   }
@@ -69,13 +69,16 @@ function buildMergedKey(
 
 function requireValue({ value }: Contribution): Value {
   if (value !== undefined) return value;
-  throw new ColonnadeError('conflict', `the history of ${MERGE_OPTIONS} was purged: ask for a later moment`);
+  throw new ColonnadeError(
+    'conflict',
+    `the history of ${MERGE_OPTIONS_PILLAR} was purged: ask for a later moment`,
+  );
 }
 
 async function readContribution(
   store: Store,
   { pid, pillarenv: origin, change, version }: Key['winner'],
-  changes: readonly SupposedChange[],
+  changes: readonly ResolvedPreviewChange[],
   clock: number,
 ): Promise<Contribution> {
   const unsaved = change === undefined ? undefined : changes[change];

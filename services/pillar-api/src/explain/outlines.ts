@@ -1,28 +1,28 @@
 import {
   ColonnadeError,
-  type Explained,
+  type ExplainResponse,
   isStopName,
   LIMITS,
-  MERGE_OPTIONS,
+  MERGE_OPTIONS_PILLAR,
   readOutline,
 } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import {
-  createResolver,
-  factsOf,
-  grainPathsOf,
-  grainsOf,
-  isHidden,
-  isOutlined,
+  buildMinionFacts,
+  createOutlineResolver,
+  getInventoryGrains,
+  hasOutlineLayer,
+  isHiddenKey,
   type LayeredKey,
+  listGrainPaths,
 } from '@colonnade/merge';
-import { canonicalBytes } from '@colonnade/value';
-import { describeFields, targetsOf } from './fields.ts';
-import { openVersions } from './layers.ts';
-import type { SupposedChange } from './supposed-changes.ts';
+import { toCanonicalBytes } from '@colonnade/value';
+import { createTargetLookup, describeFields } from './fields.ts';
+import { createVersionFinder } from './layers.ts';
+import type { ResolvedPreviewChange } from './supposed-changes.ts';
 
-type Key = Explained['keys'][number];
-type Store = Parameters<typeof openVersions>[0] & Pick<EstateStore, 'getInventory'>;
+type Key = ExplainResponse['keys'][number];
+type Store = Parameters<typeof createVersionFinder>[0] & Pick<EstateStore, 'getInventory'>;
 
 /** An explanation stops resolving references once this many are broken. */
 const MAX_PROBLEMS = 200;
@@ -34,26 +34,26 @@ const MAX_PROBLEMS = 200;
  */
 export async function explainOutlines(
   store: Store,
-  explanation: Explained,
-  changes: readonly SupposedChange[],
+  explanation: ExplainResponse,
+  changes: readonly ResolvedPreviewChange[],
   omitValues: boolean,
-): Promise<Explained> {
+): Promise<ExplainResponse> {
   if (!explanation.keys.some(({ is_secret }) => is_secret)) return explanation;
   const layered = await readLayers(store, explanation, changes);
-  const outlined = [...layered.values()].filter(isOutlined);
+  const outlined = [...layered.values()].filter(hasOutlineLayer);
   if (outlined.length === 0) return explanation;
   const find = (name: string) => layered.get(name);
   // Resolve visible keys first, so that hidden ones don't use up the limit on added data.
   const names = outlined
-    .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)))
+    .toSorted((a, b) => Number(isHiddenKey(a)) - Number(isHiddenKey(b)))
     .map(({ name }) => name);
-  const usesGrains = !omitValues && grainPathsOf(outlined).length > 0;
-  const grains = grainsOf(
+  const usesGrains = !omitValues && listGrainPaths(outlined).length > 0;
+  const grains = getInventoryGrains(
     usesGrains ? await store.getInventory(explanation.master, explanation.minion_id) : undefined,
   );
   const resolveAll = (supposesGenerated: boolean) => {
-    const facts = factsOf(explanation.master, explanation.minion_id);
-    const { resolve, faults } = createResolver(find, {
+    const facts = buildMinionFacts(explanation.master, explanation.minion_id);
+    const { resolve, faults } = createOutlineResolver(find, {
       facts,
       grains,
       supposesGenerated,
@@ -64,22 +64,22 @@ export async function explainOutlines(
   let resolved = resolveAll(false);
   if (resolved.faults.some(({ lacksGenerated }) => lacksGenerated)) resolved = resolveAll(true);
 
-  const targets = targetsOf(find);
+  const targets = createTargetLookup(find);
   let remainingBytes: number = LIMITS.natsPayloadBytes;
   const keys = explanation.keys.flatMap((key): Key[] => {
     const layeredKey = find(key.name);
-    if (layeredKey === undefined || !isOutlined(layeredKey)) return [key];
+    if (layeredKey === undefined || !hasOutlineLayer(layeredKey)) return [key];
     if (layeredKey.layers.every(({ value }) => readOutline(value)?.generated)) return [];
     const resolution = resolved.resolutions.get(key.name);
-    if (resolution === undefined) return [{ ...key, hidden: isHidden(layeredKey) }];
-    remainingBytes -= canonicalBytes(resolution.value).length;
+    if (resolution === undefined) return [{ ...key, hidden: isHiddenKey(layeredKey) }];
+    remainingBytes -= toCanonicalBytes(resolution.value).length;
     if (remainingBytes < 0) throw new ColonnadeError('too_large', 'the resolved values');
     const problems = resolved.faults.filter(({ name }) => name === key.name);
     const fields = describeFields(layeredKey, resolution, problems, targets);
-    if (!isStopName(key.name)) return [{ ...key, hidden: isHidden(layeredKey), fields }];
+    if (!isStopName(key.name)) return [{ ...key, hidden: isHiddenKey(layeredKey), fields }];
     // A stop refers to nothing that anyone could look up, and a lifted one has no effect.
     const stops = fields.filter(({ fault }) => fault).map(({ refers_to: _, ...field }) => field);
-    return stops.length === 0 ? [] : [{ ...key, hidden: isHidden(layeredKey), fields: stops }];
+    return stops.length === 0 ? [] : [{ ...key, hidden: isHiddenKey(layeredKey), fields: stops }];
   });
   return { ...explanation, keys };
 }
@@ -87,10 +87,10 @@ export async function explainOutlines(
 /** Reads the records behind each key. Purged values and unsaved secrets are treated as whole secrets. */
 async function readLayers(
   store: Store,
-  explanation: Explained,
-  changes: readonly SupposedChange[],
+  explanation: ExplainResponse,
+  changes: readonly ResolvedPreviewChange[],
 ): Promise<Map<string, LayeredKey>> {
-  const findVersion = await openVersions(store, explanation);
+  const findVersion = await createVersionFinder(store, explanation);
   const readRecord = async (name: string, origin: Key['winner']): Promise<PillarRecord> => {
     const change = origin.change === undefined ? undefined : changes[origin.change];
     if (change !== undefined) {
@@ -109,7 +109,7 @@ async function readLayers(
   };
   const layered = new Map<string, LayeredKey>();
   for (const { name, merge, winner, overrode } of explanation.keys) {
-    if (name === MERGE_OPTIONS) continue;
+    if (name === MERGE_OPTIONS_PILLAR) continue;
     const origins = merge === undefined ? [winner] : [...overrode.toReversed(), winner];
     const layers = await Promise.all(origins.map((origin) => readRecord(name, origin)));
     layered.set(name, { name, strategy: merge ?? 'whole', layers });

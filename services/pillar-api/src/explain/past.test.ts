@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { VersionMark } from '@colonnade/estate-store';
-import { openPast } from './past.ts';
+import type { VersionMetadata } from '@colonnade/estate-store';
+import { openPastView } from './past.ts';
 
-type Draft = Partial<VersionMark> & Pick<VersionMark, 'op' | 'tick'>;
-const buildMarks = (pid: string, ...versions: Draft[]): VersionMark[] =>
+type Draft = Partial<VersionMetadata> & Pick<VersionMetadata, 'op' | 'tick'>;
+const buildMarks = (pid: string, ...versions: Draft[]): VersionMetadata[] =>
   versions.map((version) => ({
     pid,
     name: pid,
@@ -18,10 +18,10 @@ const buildMarks = (pid: string, ...versions: Draft[]): VersionMark[] =>
   }));
 
 const FLOOR = { tick: 2, atMs: 2000 };
-function createFakeStore(scopes: Record<string, VersionMark[]>, incarnations: string[] = []) {
+function createFakeStore(scopes: Record<string, VersionMetadata[]>, incarnations: string[] = []) {
   const queriedScopes: string[] = [];
   const readClock = () => ({ incarnation: incarnations.shift() ?? 'one', tick: 9 });
-  const store: Parameters<typeof openPast>[0] = {
+  const store: Parameters<typeof openPastView>[0] = {
     async listScopePids(scope) {
       queriedScopes.push(scope);
       return scopes[scope]?.map(({ pid }) => pid) ?? [];
@@ -39,7 +39,7 @@ function createFakeStore(scopes: Record<string, VersionMark[]>, incarnations: st
   };
   return { ...store, asked: queriedScopes };
 }
-const toPidTicks = (marks: readonly VersionMark[]) => marks.map(({ pid, tick }) => [pid, tick]);
+const toPidTicks = (marks: readonly VersionMetadata[]) => marks.map(({ pid, tick }) => [pid, tick]);
 
 test('a time resolves to one clock for all scopes, whichever of them changed first', async () => {
   const otherScope = { pillarenv: 'other' };
@@ -49,7 +49,7 @@ test('a time resolves to one clock for all scopes, whichever of them changed fir
     other: [...moved, ...buildMarks('late', { op: 'create', tick: 7, ...otherScope })],
   });
   const readAt = async (at: number | string) => {
-    const past = await openPast(store, at, ['base', 'other']);
+    const past = await openPastView(store, at, ['base', 'other']);
     return [past.tick, toPidTicks(await past.scope('base')), toPidTicks(await past.scope('other'))];
   };
   const before = ['moved', 3];
@@ -71,9 +71,9 @@ test('after trimming, the oldest available clock is the first one with a complet
     also: buildMarks('c', { op: 'update', tick: 7, pillarenv: 'also' }),
   });
   const trimmedError = { code: 'conflict', message: /only to clock 4,/u };
-  await assert.rejects(openPast(store, 3, ['base']), trimmedError);
-  await assert.rejects(openPast(store, '1970-01-01T00:00:03.999Z', ['base']), trimmedError);
-  const past = await openPast(store, 4, ['base']);
+  await assert.rejects(openPastView(store, 3, ['base']), trimmedError);
+  await assert.rejects(openPastView(store, '1970-01-01T00:00:03.999Z', ['base']), trimmedError);
+  const past = await openPastView(store, 4, ['base']);
   assert.deepEqual(toPidTicks(await past.scope('base')), [
     ['a', 4],
     ['b', 3],
@@ -83,5 +83,5 @@ test('after trimming, the oldest available clock is the first one with a complet
 
 test('fails if the estate is restored between reads', async () => {
   const store = createFakeStore({ base: [], other: [] }, ['one', 'two']);
-  await assert.rejects(openPast(store, 4, ['base', 'other']), { code: 'unavailable' });
+  await assert.rejects(openPastView(store, 4, ['base', 'other']), { code: 'unavailable' });
 });

@@ -1,22 +1,22 @@
 import { ColonnadeError, type zScopeRestore } from '@colonnade/contracts';
-import type { Clock, EstateStore, HistoryFloor, VersionMark } from '@colonnade/estate-store';
+import type { Clock, EstateStore, HistoryFloor, VersionMetadata } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { inPieces } from '../effects/pieces.ts';
-import { tickAt } from '../history/scope-plan.ts';
+import { batchKeys } from '../effects/pieces.ts';
+import { resolveTick } from '../history/scope-plan.ts';
 
 /** A view of scopes at a single past clock. */
-export type Past = {
+export type PastView = {
   /** The last tick at which the scopes were in this state. */
   tick: number;
   /**
    * Returns the versions that were in a scope.
-   * @throws ColonnadeError see openPast
+   * @throws ColonnadeError see openPastView
    */
-  scope(pillarenv: string): Promise<readonly VersionMark[]>;
+  scope(pillarenv: string): Promise<readonly VersionMetadata[]>;
 };
 
 type Store = Pick<EstateStore, 'findScopeChange' | 'listScopePids' | 'readScopePage'>;
-type LoadedScope = { floor: HistoryFloor; marks: readonly VersionMark[] };
+type LoadedScope = { floor: HistoryFloor; marks: readonly VersionMetadata[] };
 
 /**
  * Opens a view of scopes at a single past clock. Purged pillars never appear.
@@ -26,12 +26,12 @@ type LoadedScope = { floor: HistoryFloor; marks: readonly VersionMark[] };
  * @throws ColonnadeError `unprocessable` (a future moment) | `conflict` (retention has removed
  * those versions; the message gives the oldest clock) | `unavailable`
  */
-export async function openPast(
+export async function openPastView(
   store: Store,
   at: z.output<typeof zScopeRestore>['at'],
   pillarenvs: readonly string[],
-  otherChanges: readonly Pick<VersionMark, 'tick' | 'updatedAtMs'>[] = [],
-): Promise<Past> {
+  otherChanges: readonly Pick<VersionMetadata, 'tick' | 'updatedAtMs'>[] = [],
+): Promise<PastView> {
   const nowMs = Date.now();
   const { clock } = await readHead(store);
   const requestedMoment = typeof at === 'number' ? { tick: at } : { timeMs: Date.parse(at) };
@@ -40,7 +40,7 @@ export async function openPast(
       ? []
       : await findNextChanges(store, pillarenvs, requestedMoment.timeMs);
   const history = { marks: [...nextChanges, ...otherChanges], now: clock.tick, nowMs };
-  const tick = tickAt(requestedMoment, { ...history, floor: { tick: -Infinity, atMs: -Infinity } });
+  const tick = resolveTick(requestedMoment, { ...history, floor: { tick: -Infinity, atMs: -Infinity } });
   const loadedScopes = new Map<string, LoadedScope>();
   const load = async (scopes: readonly string[], moment: typeof requestedMoment) => {
     for (const scope of scopes) loadedScopes.set(scope, await readScope(store, scope, tick));
@@ -52,7 +52,7 @@ export async function openPast(
       head.historyFloor,
       ...Array.from(loadedScopes.values(), (loaded) => loaded.floor),
     ]);
-    for (const candidate of [moment, { tick }]) tickAt(candidate, { ...history, floor });
+    for (const candidate of [moment, { tick }]) resolveTick(candidate, { ...history, floor });
   };
   await load(pillarenvs, requestedMoment);
   return {
@@ -77,8 +77,8 @@ async function findNextChanges(store: Store, pillarenvs: readonly string[], afte
 
 /** Reads only the scope's current pillars and those that have changed since, whatever came before. */
 async function readScope(store: Store, pillarenv: string, at: number): Promise<LoadedScope> {
-  const marks: VersionMark[] = [];
-  for await (const pids of inPieces(await store.listScopePids(pillarenv, at)))
+  const marks: VersionMetadata[] = [];
+  for await (const pids of batchKeys(await store.listScopePids(pillarenv, at)))
     marks.push(
       ...(await store.readScopePage(pillarenv, { pids, at, after: undefined, limit: pids.length })).marks,
     );
@@ -86,8 +86,10 @@ async function readScope(store: Store, pillarenv: string, at: number): Promise<L
 }
 
 /** Returns the oldest known clock of each pillar whose first versions were removed by retention. */
-function findTrimmedFloors(marks: readonly VersionMark[]): HistoryFloor[] {
-  const firsts = [...Map.groupBy(marks, ({ pid }) => pid).values()].map(([first]) => first as VersionMark);
+function findTrimmedFloors(marks: readonly VersionMetadata[]): HistoryFloor[] {
+  const firsts = [...Map.groupBy(marks, ({ pid }) => pid).values()].map(
+    ([first]) => first as VersionMetadata,
+  );
   const trimmed = firsts.filter(({ op }) => op !== 'create');
   return trimmed.map(({ tick, updatedAtMs }) => ({ tick, atMs: updatedAtMs }));
 }
@@ -97,7 +99,11 @@ function findLatestFloor(floors: readonly HistoryFloor[]): HistoryFloor {
   return floors.reduce(pickLater, { tick: 0, atMs: 0 });
 }
 
-function findVersionsAt(tick: number, pillarenv: string, marks: readonly VersionMark[]): VersionMark[] {
+function findVersionsAt(
+  tick: number,
+  pillarenv: string,
+  marks: readonly VersionMetadata[],
+): VersionMetadata[] {
   return [...Map.groupBy(marks, ({ pid }) => pid).values()].flatMap((versions) => {
     const versionAtTick = versions.findLast((version) => version.tick <= tick);
     return versionAtTick === undefined ||

@@ -4,16 +4,22 @@ import {
   checkMergeOptions,
   ENC_MARKER,
   joinOutline,
-  missing,
+  missingRecordOptions,
   type PreviewChange,
   readOutline,
   type UnsavedChange,
 } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
-import { checkSent, readRecipe, requireOutlinePlace } from '@colonnade/merge';
+import { assertOutlineAllowed, assertValidOutline, readRecipe } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
-import { mapMarkers, markerOf, outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
-import { refuse } from '../estate/refuse.ts';
+import {
+  createMarker,
+  mapMarkers,
+  outlineToValue,
+  stripGeneratedState,
+  valueToOutline,
+} from '@colonnade/value/outline';
+import { createFieldError } from '../estate/refuse.ts';
 import { resolveTarget } from '../estate/target.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 
@@ -25,34 +31,35 @@ export type FindPillar = (
 ) => Promise<{ isSecret: boolean; value?: Value } | undefined>;
 
 /** Secret values are omitted. `outline` has its stored form, minus the secrets. */
-export type SupposedChange = UnsavedChange & { value: Value | undefined; outline?: Value };
+export type ResolvedPreviewChange = UnsavedChange & { value: Value | undefined; outline?: Value };
 
 /**
  * Resolves a preview's changes as if they had been saved. Rejects those that could not be merged.
  * @throws ColonnadeError `unprocessable` | `value_invalid` | `unknown_master` | `unknown_minion`, naming the change
  */
-export async function supposeChanges(
+export async function resolvePreviewChanges(
   store: Lookup,
   find: FindPillar,
   changes: readonly PreviewChange[],
   user: string,
-): Promise<readonly SupposedChange[]> {
-  const resolvedByKey = new Map<string, SupposedChange>();
+): Promise<readonly ResolvedPreviewChange[]> {
+  const resolvedByKey = new Map<string, ResolvedPreviewChange>();
   for (const [index, change] of changes.entries()) {
     const resolved = await resolveChange(store, find, change, user).catch((error) => {
       throw withChangeIndex(index, error);
     });
     const key = [resolved.tgt_type, resolved.tgt_id, resolved.pillarenv, resolved.name].join('\0');
-    if (resolvedByKey.has(key)) throw withChangeIndex(index, refuse('name', 'this pillar is changed twice'));
+    if (resolvedByKey.has(key))
+      throw withChangeIndex(index, createFieldError('name', 'this pillar is changed twice'));
     resolvedByKey.set(key, resolved);
   }
   return [...resolvedByKey.values()];
 }
 
 /** Returns the mutations that would save these changes, with placeholders for their secrets. */
-export async function mutationsOf(
+export async function buildPreviewMutations(
   store: Pick<EstateStore, 'findPillar'>,
-  changes: readonly SupposedChange[],
+  changes: readonly ResolvedPreviewChange[],
 ): Promise<Mutation[]> {
   const mutations: Mutation[] = [];
   for (const { op, tgt_type: tgtType, tgt_id: tgtId, pillarenv, name, ...content } of changes) {
@@ -73,7 +80,7 @@ export async function requireCollections(
 ): Promise<void> {
   for (const [index, id] of ids.entries()) {
     if ((await store.getCollection(id)) !== undefined) continue;
-    throw refuse(`collections.${index}`, 'no such collection', missing('collection'));
+    throw createFieldError(`collections.${index}`, 'no such collection', missingRecordOptions('collection'));
   }
 }
 
@@ -82,22 +89,22 @@ async function resolveChange(
   find: FindPillar,
   change: PreviewChange,
   user: string,
-): Promise<SupposedChange> {
+): Promise<ResolvedPreviewChange> {
   const { op, name, value } = change;
   const target = await resolveTarget(store, change, user);
   const stored = await find(target.tgtType, target.tgtId, name, target.pillarenv);
   const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
   const place = { op, tgt_type, tgt_id, pillarenv, name };
   if (op === 'delete') {
-    if (stored === undefined) throw refuse('name', 'there is no such pillar to delete');
-    if (value !== undefined) throw refuse('value', 'must be left out for a deletion');
+    if (stored === undefined) throw createFieldError('name', 'there is no such pillar to delete');
+    if (value !== undefined) throw createFieldError('value', 'must be left out for a deletion');
     return { ...place, is_secret: stored.isSecret, value: undefined };
   }
   if (change.outline !== undefined || change.hidden === true) {
-    const sent = change.outline === undefined ? outlineOf(value ?? null) : change.outline;
+    const sent = change.outline === undefined ? valueToOutline(value ?? null) : change.outline;
     const hidden = change.hidden ?? readOutline(stored?.value ?? null)?.hidden ?? false;
-    checkSent(sent);
-    const plain = hidden ? undefined : plainOf(sent);
+    assertValidOutline(sent);
+    const plain = hidden ? undefined : outlineToValue(sent);
     if (plain !== undefined)
       return resolveChange(
         store,
@@ -105,23 +112,23 @@ async function resolveChange(
         { ...change, outline: undefined, value: plain, is_secret: false },
         user,
       );
-    requireOutlinePlace({ ...target, name });
+    assertOutlineAllowed({ ...target, name });
     const outline = joinOutline({ [ENC_MARKER]: null }, { value: withoutSecrets(sent), hidden });
     return { ...place, is_secret: true, value: undefined, outline };
   }
   const isSecret = change.is_secret ?? stored?.isSecret ?? false;
   checkMergeOptions({ name, value: value ?? null, isSecret });
   if (isSecret) return { ...place, is_secret: true, value: undefined };
-  if (value === undefined) throw refuse('value', 'is missing');
+  if (value === undefined) throw createFieldError('value', 'is missing');
   checkPlainValue(value);
   return { ...place, is_secret: false, value };
 }
 
 /** Strips secret fields, along with any state that the client sent for generated values. */
 function withoutSecrets(sent: Value): Value {
-  return mapMarkers(withoutState(sent), (located) => {
+  return mapMarkers(stripGeneratedState(sent), (located) => {
     if (located.tag === '!generate') readRecipe(located);
-    return located.tag === '!secret' ? markerOf(located.tag, null) : located.marker;
+    return located.tag === '!secret' ? createMarker(located.tag, null) : located.marker;
   });
 }
 

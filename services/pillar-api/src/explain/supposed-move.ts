@@ -1,6 +1,6 @@
-import { ColonnadeError, type FormerPlace, missing } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordOptions, type PastMemberships } from '@colonnade/contracts';
 import type { EstateStore, Mutation } from '@colonnade/estate-store';
-import { refuse } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/refuse.ts';
 
 type Move = { collection_id: string; parent_id: string | null };
 
@@ -8,21 +8,21 @@ type Move = { collection_id: string; parent_id: string | null };
  * Computes a minion's memberships and tree as they would be if a collection had a different parent.
  * @throws ColonnadeError `unknown_minion` | `unprocessable`
  */
-export async function placeAfterMove(
+export async function computePlacementAfterMove(
   store: Pick<EstateStore, 'getMinion' | 'getBranch' | 'getCollection'>,
   { master, minion_id: minionId }: { master: string; minion_id: string },
   { collection_id: movedId, parent_id: parentId }: Move,
-): Promise<FormerPlace> {
+): Promise<PastMemberships> {
   const minion = await store.getMinion(master, minionId);
   if (minion === undefined)
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   if ((await store.getCollection(movedId)) === undefined)
-    throw refuse('moved.collection_id', 'no such collection', missing('collection'));
+    throw createFieldError('moved.collection_id', 'no such collection', missingRecordOptions('collection'));
   const ancestors = parentId === null ? [] : await store.getBranch(parentId);
   if (parentId !== null && ancestors.length === 0)
-    throw refuse('moved.parent_id', 'no such collection', missing('collection'));
+    throw createFieldError('moved.parent_id', 'no such collection', missingRecordOptions('collection'));
   if (ancestors.some(({ id }) => id === movedId))
-    throw refuse('moved.parent_id', 'a collection cannot be moved below itself');
+    throw createFieldError('moved.parent_id', 'a collection cannot be moved below itself');
   const records = new Map(ancestors.map((collection) => [collection.id, collection]));
   for (const id of minion.collections)
     for (const collection of await store.getBranch(id)) records.set(collection.id, collection);
@@ -37,7 +37,7 @@ export async function placeAfterMove(
   };
 }
 
-export async function mutationsOfMove(
+export async function buildMoveMutations(
   store: Pick<EstateStore, 'getCollection'>,
   move: Move,
 ): Promise<Mutation[]> {

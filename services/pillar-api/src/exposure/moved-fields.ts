@@ -1,16 +1,18 @@
 // A repository's files can move a secret field to another pillar. It keeps its ID there, so it can be followed.
 import type { EstateStore } from '@colonnade/estate-store';
-import { everyRow } from '../estate/estate.ts';
-import { type Finding, secretsOf, type Why } from './secrets.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { type ExposureFinding, type ExposureReason, listPillarSecrets } from './secrets.ts';
 
 /** Takes the reasons for each field that has left its pillar, by ID, and returns those fields that still exist. */
-export type FindMoved = (removedFields: ReadonlyMap<string, Iterable<Why>>) => Promise<Finding[]>;
+export type MovedFieldFinder = (
+  removedFields: ReadonlyMap<string, Iterable<ExposureReason>>,
+) => Promise<ExposureFinding[]>;
 
-type Holders = Map<string, Omit<Finding, 'why'>[]>;
+type Holders = Map<string, Omit<ExposureFinding, 'why'>[]>;
 type Store = Pick<EstateStore, 'listOutlines'>;
 
 /** The outlines are read at most once, when they are first needed. */
-export function createMovedFinder(store: Store): FindMoved {
+export function createMovedFieldFinder(store: Store): MovedFieldFinder {
   let holders: Holders | undefined;
   return async (removedFields) => {
     if (removedFields.size === 0) return [];
@@ -23,8 +25,8 @@ export function createMovedFinder(store: Store): FindMoved {
 
 async function readHolders(store: Store): Promise<Holders> {
   const holders: Holders = new Map();
-  for await (const pillar of everyRow((page) => store.listOutlines(page)))
-    for (const secret of secretsOf(pillar))
+  for await (const pillar of iterateRows((page) => store.listOutlines(page)))
+    for (const secret of listPillarSecrets(pillar))
       for (const id of secret.ids) holders.set(id, [...(holders.get(id) ?? []), { pillar, secret }]);
   return holders;
 }

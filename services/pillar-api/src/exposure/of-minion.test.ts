@@ -5,7 +5,7 @@ import { ColonnadeError, joinOutline, startCall, taskEnv } from '@colonnade/cont
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { findForMinion } from './of-minion.ts';
+import { findMinionExposure } from './of-minion.ts';
 
 const WHOLE_SECRET = { $enc: { kid: 'k', ct_b64: 'x' } };
 const SEALED = { '!sealed': 'a'.repeat(12) };
@@ -65,7 +65,7 @@ test('a minion may know secrets that were later moved, hidden or no longer refer
   await create('receiver', outline({ key: left, other }, false), 'other');
 
   const deps = { store, bus, call: startCall(60_000) };
-  const { findings, limits } = await findForMinion(deps, { master: 'm', id: 'web', collections: [] });
+  const { findings, limits } = await findMinionExposure(deps, { master: 'm', id: 'web', collections: [] });
   assert.deepEqual(findings.map(({ pillar, why }) => `${pillar.pillarenv} ${pillar.name} ${why}`).sort(), [
     'base hid former-scope',
     'base stays scope',
@@ -105,7 +105,7 @@ test("the secrets of a minion's tasks are found without a query for each task", 
   for (const batch of [mutations, [end]])
     await store.write({ by: 'ann', atMs: 0, events: [], mutations: batch });
   const { mock } = t.mock.method(store, 'listPillars');
-  const { findings } = await findForMinion(
+  const { findings } = await findMinionExposure(
     { store, bus, call: startCall(60_000) },
     { ...WEB, collections: [] },
   );

@@ -1,10 +1,10 @@
 import type { Bus } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   collectionEnv,
   minionEnv,
-  missing,
+  missingRecordOptions,
   parseEnv,
   readOutline,
 } from '@colonnade/contracts';
@@ -14,16 +14,22 @@ import {
   type MinionRecord,
   type PillarFilter,
   type PillarRecord,
-  type State,
+  type RecordState,
   splitMinionKey,
 } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
-import { everyRow } from '../estate/estate.ts';
-import { keyOf, type MinionKey } from '../minions/reach.ts';
-import { createMovedFinder } from './moved-fields.ts';
-import { type Past, readPast } from './past-versions.ts';
-import { readRequested } from './requested.ts';
-import { type Found, fieldIdsOf, joinFindings, secretsOf, type Why } from './secrets.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { formatMinionKey, type MinionKey } from '../minions/reach.ts';
+import { createMovedFieldFinder } from './moved-fields.ts';
+import { type PastVersions, readPastVersions } from './past-versions.ts';
+import { readRequestedEnvs } from './requested.ts';
+import {
+  type ExposureReason,
+  type ExposureResults,
+  listPillarSecrets,
+  listSecretFieldIds,
+  mergeFindings,
+} from './secrets.ts';
 
 type Store = Pick<
   EstateStore,
@@ -37,25 +43,29 @@ type Store = Pick<
   | 'listVersions'
   | 'listOutlines'
 >;
-type Deps = { store: Store; bus: Pick<Bus, 'request'>; call: Call };
+type Deps = { store: Store; bus: Pick<Bus, 'request'>; call: CallContext };
 type MinionQuery = MinionKey & { collections: readonly string[] };
 
 /** A range of ticks that excludes `until`, which is Infinity while the state is current. */
 type TickRange = { from: number; until: number };
 /** Maps each scope that the minion ever had to whether it still has it. */
 type ReachedScopes = Map<string, boolean>;
-type DeliveredPillars = ReadonlyMap<PillarRecord, Why>;
+type DeliveredPillars = ReadonlyMap<PillarRecord, ExposureReason>;
 
 /**
  * Finds the secrets in every scope that a minion has or had under any of its names, including overridden secrets and
  * those that have since moved. Further pages add the environments that it requested.
  * @throws ColonnadeError `not_found` for an unknown master | `unprocessable` for an unknown collection or cursor
  */
-export async function findForMinion(deps: Deps, query: MinionQuery, cursor?: string): Promise<Found> {
+export async function findMinionExposure(
+  deps: Deps,
+  query: MinionQuery,
+  cursor?: string,
+): Promise<ExposureResults> {
   const { store } = deps;
   const masters = await store.readStates('masters', query.master);
   if (masters.length === 0)
-    throw new ColonnadeError('not_found', 'there is no such master', missing('master'));
+    throw new ColonnadeError('not_found', 'there is no such master', missingRecordOptions('master'));
   const histories = await readMinionHistories(store, query);
   const isUnknown = histories.every(({ states }) => states.length === 0);
   if (isUnknown && query.collections.length === 0) {
@@ -85,10 +95,10 @@ export async function findForMinion(deps: Deps, query: MinionQuery, cursor?: str
   envs.set(BASE_ENV, exists);
 
   const tasks: ReachedScopes = new Map();
-  const requested = await readRequested(deps, histories, cursor);
-  for await (const task of everyRow((page) => store.listTasks({}, page))) {
+  const requested = await readRequestedEnvs(deps, histories, cursor);
+  for await (const task of iterateRows((page) => store.listTasks({}, page))) {
     const isNamed = task.minions.some((target) =>
-      histories.some((history) => keyOf(history) === keyOf(target)),
+      histories.some((history) => formatMinionKey(history) === formatMinionKey(target)),
     );
     if (isNamed || task.collections.some((collection) => tree.reached.has(collection)))
       tasks.set(task.id, exists && task.endedAtMs === undefined);
@@ -106,9 +116,9 @@ export async function findForMinion(deps: Deps, query: MinionQuery, cursor?: str
   for (const [tgtId, isPresent] of tree.reached)
     scopes.push([{ tgtTypes: ['collection'], tgtId }, isPresent]);
   scopes.push(...batchTaskScopes(tasks));
-  const pillars = new Map<PillarRecord, Why>();
+  const pillars = new Map<PillarRecord, ExposureReason>();
   for (const [filter, isPresent] of scopes) {
-    for await (const pillar of everyRow((page) => store.listPillars(filter, page)))
+    for await (const pillar of iterateRows((page) => store.listPillars(filter, page)))
       if (pillar.isSecret) pillars.set(pillar, isPresent ? 'scope' : 'former-scope');
   }
   const pillarenvs = new Set(envs.keys());
@@ -116,7 +126,7 @@ export async function findForMinion(deps: Deps, query: MinionQuery, cursor?: str
     pillarenvs.add(collectionEnv(id));
     for (const { record } of await tree.statesOf(id)) pillarenvs.add(collectionEnv(id, record.owner));
   }
-  const past = await readPast(
+  const past = await readPastVersions(
     store,
     pillarenvs,
     new Set(Array.from(filterDelivered(pillars).keys(), ({ pid }) => pid)),
@@ -125,12 +135,12 @@ export async function findForMinion(deps: Deps, query: MinionQuery, cursor?: str
     new Map([...pillars, ...Array.from(past.stood.keys(), (version) => [version, 'former-scope'] as const)]),
   );
   const exposed = withPreviouslyDelivered(pillars, everDelivered, past);
-  const moved = await createMovedFinder(store)(findRemovedFields(everDelivered, past));
+  const moved = await createMovedFieldFinder(store)(findRemovedFields(everDelivered, past));
   const findings = [
     ...[...exposed.values()].flatMap(([pillar, reason]) =>
-      secretsOf(pillar).map((secret) => ({ pillar, secret, why: [reason] })),
+      listPillarSecrets(pillar).map((secret) => ({ pillar, secret, why: [reason] })),
     ),
-    ...joinFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
+    ...mergeFindings(moved.filter(({ pillar }) => !exposed.has(pillar.pid))),
   ];
   const limits = [...describeHistories(histories), ...tree.gaps, ...requested.limits];
   return { findings, limits: [...new Set(limits)], next: requested.next };
@@ -146,11 +156,11 @@ function* batchTaskScopes(tasks: ReachedScopes): Generator<[PillarFilter, boolea
 }
 
 /** A minion's history under one master and ID. */
-type MinionHistory = MinionKey & { states: readonly State<MinionRecord>[] };
+type MinionHistory = MinionKey & { states: readonly RecordState<MinionRecord>[] };
 
 /** Returns the minion's history under the given name, followed by every name that moves and renames lead to. */
 async function readMinionHistories(store: Store, { master, id }: MinionKey): Promise<MinionHistory[]> {
-  const keys = new Map([[keyOf({ master, id }), { master, id }]]);
+  const keys = new Map([[formatMinionKey({ master, id }), { master, id }]]);
   const histories: MinionHistory[] = [];
   // The loop also visits the entries that it adds.
   for (const [key, minion] of keys) {
@@ -167,7 +177,7 @@ function isRegistered(states: MinionHistory['states']): boolean {
 function describeHistories(histories: readonly MinionHistory[]): string[] {
   const firstTick = Math.min(...histories.flatMap(({ states }) => states[0]?.record.tick ?? []));
   const coverage = firstTick === Infinity ? 'are not known' : `are known from clock ${firstTick} on`;
-  const otherNames = histories.slice(1).map(keyOf);
+  const otherNames = histories.slice(1).map(formatMinionKey);
   return [
     `Its memberships ${coverage}.`,
     ...(otherNames.length > 0
@@ -185,8 +195,8 @@ function describeHistories(histories: readonly MinionHistory[]): string[] {
 function withPreviouslyDelivered(
   current: DeliveredPillars,
   everDelivered: DeliveredPillars,
-  past: Past,
-): Map<string, [PillarRecord, Why]> {
+  past: PastVersions,
+): Map<string, [PillarRecord, ExposureReason]> {
   const byPid = new Map([...filterDelivered(current)].map((entry) => [entry[0].pid, entry]));
   for (const [version, reason] of everDelivered) {
     const pillar = past.now.has(version.pid) ? past.now.get(version.pid) : version;
@@ -197,10 +207,15 @@ function withPreviouslyDelivered(
 }
 
 /** Returns the fields that the scopes once delivered, and that have since left their pillars. */
-function findRemovedFields(everDelivered: DeliveredPillars, { now, stood }: Past): Map<string, Why[]> {
-  const removedFields = new Map<string, Why[]>();
+function findRemovedFields(
+  everDelivered: DeliveredPillars,
+  { now, stood }: PastVersions,
+): Map<string, ExposureReason[]> {
+  const removedFields = new Map<string, ExposureReason[]>();
   for (const version of [...everDelivered.keys()].filter(({ pid }) => now.has(pid))) {
-    const removedIds = new Set(stood.get(version)).difference(new Set(fieldIdsOf(now.get(version.pid))));
+    const removedIds = new Set(stood.get(version)).difference(
+      new Set(listSecretFieldIds(now.get(version.pid))),
+    );
     for (const id of removedIds) removedFields.set(id, ['former-scope']);
   }
   return removedFields;
@@ -210,7 +225,7 @@ const ALL_PAST_TICKS: TickRange = { from: 0, until: Number.MAX_SAFE_INTEGER };
 
 /** Returns the states that overlap a span, along with the overlap. Each state also covers any gap before it. */
 function findOverlappingStates<R>(
-  states: readonly State<R>[],
+  states: readonly RecordState<R>[],
   within: TickRange = { from: 0, until: Infinity },
 ) {
   return states.flatMap(({ record, end }, i) => {
@@ -224,7 +239,7 @@ function markReached(reached: ReachedScopes, key: string, { until }: TickRange):
   reached.set(key, reached.get(key) === true || until === Infinity);
 }
 
-function describeGaps(label: string, states: readonly State<{ tick: number }>[]): string[] {
+function describeGaps(label: string, states: readonly RecordState<{ tick: number }>[]): string[] {
   return states.flatMap(({ end }, i) => {
     const next = states[i + 1]?.record.tick;
     if (end === undefined || end.isDeleted || end.tick === next) return [];
@@ -236,7 +251,7 @@ function describeGaps(label: string, states: readonly State<{ tick: number }>[])
 
 /** Collects the ancestors that a collection had while the minion was a member. */
 function createAncestorCollector(store: Store) {
-  const cache = new Map<string, readonly State<CollectionRecord>[]>();
+  const cache = new Map<string, readonly RecordState<CollectionRecord>[]>();
   const visited = new Set<string>();
   const reached: ReachedScopes = new Map();
   const gaps: string[] = [];
@@ -258,7 +273,9 @@ function createAncestorCollector(store: Store) {
 }
 
 /** Drops hidden pillars that no visible pillar refers to. Per-minion generated values are kept. */
-function filterDelivered(pillars: ReadonlyMap<PillarRecord, Why>): Map<PillarRecord, Why> {
+function filterDelivered(
+  pillars: ReadonlyMap<PillarRecord, ExposureReason>,
+): Map<PillarRecord, ExposureReason> {
   const isHidden = ({ value }: PillarRecord) =>
     readOutline(value)?.hidden === true && !readOutline(value)?.generated;
   const hidden = Map.groupBy([...pillars.keys()].filter(isHidden), ({ name }) => name);

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { ColonnadeError, joinOutline, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { createMovedFinder } from './moved-fields.ts';
-import { findForUser } from './of-user.ts';
+import { createMovedFieldFinder } from './moved-fields.ts';
+import { findUserExposure } from './of-user.ts';
 import { traceReveals } from './proposed.ts';
-import type { Finding } from './secrets.ts';
+import type { ExposureFinding } from './secrets.ts';
 
 const toFieldId = (key: string) => key.repeat(12);
 const buildContent = (keys: string) => {
@@ -16,7 +16,7 @@ const buildContent = (keys: string) => {
     ? { value: {}, isSecret: false }
     : { value: joinOutline({ $enc: { kid: 'k', ct_b64: 'x' } }, { value, hidden: false }), isSecret: true };
 };
-const formatFindings = (findings: readonly Finding[]) =>
+const formatFindings = (findings: readonly ExposureFinding[]) =>
   findings.map(({ pillar, secret, why }) => `${pillar.name}:${secret.field} ${why}`).sort();
 
 test('a field that moves to another pillar stays listed, whatever becomes of its first pillar', async () => {
@@ -41,7 +41,7 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
   await create('bob', 'target', 'acde');
 
   const bus = { request: () => Promise.reject(new ColonnadeError('conflict', 'there is no log')) };
-  const { findings } = await findForUser({ store, bus, call: startCall(600_000) }, 'ada', undefined);
+  const { findings } = await findUserExposure({ store, bus, call: startCall(600_000) }, 'ada', undefined);
   assert.deepEqual(formatFindings(findings), [
     'secret:b wrote',
     'target:a wrote',
@@ -50,7 +50,7 @@ test('a field that moves to another pillar stays listed, whatever becomes of its
   ]);
 
   const reveal = { at: '2026-01-01T00:00:00Z', uri: '/', revealed: { clock: 1, fields: [toFieldId('e')] } };
-  const deps = { store, findMoved: createMovedFinder(store) };
+  const deps = { store, findMoved: createMovedFieldFinder(store) };
   const revealed = await traceReveals(deps, 'purged', new Set(['eve']), [reveal as never]);
   assert.deepEqual(formatFindings(revealed), ['target:e revealed']);
 });

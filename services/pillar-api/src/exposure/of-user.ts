@@ -1,21 +1,27 @@
 import type { Bus } from '@colonnade/bus';
-import { type Call, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore, PillarRecord, PillarVersion } from '@colonnade/estate-store';
 import { searchAudit } from '../audit/search.ts';
-import { tracePerson } from '../auth/person.ts';
+import { findPersonCredentials } from '../auth/person.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
 import { isGenerated } from '../generated/slots.ts';
-import { createMovedFinder, type FindMoved } from './moved-fields.ts';
-import { findShown, type ProposalStore, readOffers, traceProposal, traceReveals } from './proposed.ts';
-import { type Found, joinFindings, limitsOfAudit } from './secrets.ts';
-import { type Offers, type Reveal, traceFormerFields, traceUser } from './trace.ts';
-import { type Place, readPlace, STAGES, writePlace } from './user-cursor.ts';
+import { createMovedFieldFinder, type MovedFieldFinder } from './moved-fields.ts';
+import {
+  findUnsealedInProposal,
+  type ProposalStore,
+  readSecretOffers,
+  traceProposal,
+  traceReveals,
+} from './proposed.ts';
+import { describeAuditGaps, type ExposureResults, mergeFindings } from './secrets.ts';
+import { findSecretsKnownToUser, type Reveal, type SecretOffers, traceRemovedFields } from './trace.ts';
+import { formatUserCursor, parseUserCursor, USER_SEARCH_STAGES, type UserCursor } from './user-cursor.ts';
 
 type Deps = {
   store: ProposalStore &
     Pick<EstateStore, 'listPillars' | 'listDeleted' | 'listOutlines' | 'listTokens' | 'keepOutlined'>;
   bus: Pick<Bus, 'request'>;
-  call: Call;
+  call: CallContext;
 };
 type AuditSearch = Parameters<typeof searchAudit>[1];
 type AuditPage = Awaited<ReturnType<typeof searchAudit>>;
@@ -26,10 +32,10 @@ type Search = Deps & {
   tokens: readonly ApiTokenRecord[];
   /** The user's own names, and those on the tokens that they created. */
   names: Set<string>;
-  offered?: Offers;
-  findMoved: FindMoved;
-  place: Place;
-  found: Omit<Found, 'next'>;
+  offered?: SecretOffers;
+  findMoved: MovedFieldFinder;
+  place: UserCursor;
+  found: Omit<ExposureResults, 'next'>;
 };
 
 /** Reads one step, starting at `place.after`, and returns where its stage continues. */
@@ -42,7 +48,7 @@ const STEP_SIZE = 100;
 const MAX_CARRIED_BYTES = 400;
 const MAX_LISTED_NAMES = 20;
 
-const STAGE_READERS: Record<Place['stage'], Stage> = {
+const STAGE_READERS: Record<UserCursor['stage'], Stage> = {
   tokens: readCreatedTokens,
   reveals: readReveals,
   unseals: readUnseals,
@@ -56,22 +62,26 @@ const STAGE_READERS: Record<Place['stage'], Stage> = {
  * Returns one page of the secrets that a user may know. A page ends once half of the request's time is spent.
  * @throws ColonnadeError `unprocessable` for an invalid cursor | `unavailable`
  */
-export async function findForUser(deps: Deps, user: string, cursor: string | undefined): Promise<Found> {
+export async function findUserExposure(
+  deps: Deps,
+  user: string,
+  cursor: string | undefined,
+): Promise<ExposureResults> {
   const reservedMs = remainingMs(deps.call) / 2;
-  const position = readPlace(cursor);
+  const position = parseUserCursor(cursor);
   const results: Search['found'] = { findings: [], limits: [] };
   const search = {
     ...deps,
     user,
     tokens: await deps.store.listTokens(),
     names: new Set<string>(),
-    findMoved: createMovedFinder(deps.store),
+    findMoved: createMovedFieldFinder(deps.store),
     place: position,
     found: results,
   };
   for (const name of [user, ...position.carried]) addAliases(search, name);
   const buildPage = (next: string | undefined) => ({
-    findings: joinFindings(results.findings),
+    findings: mergeFindings(results.findings),
     limits: [...new Set(results.limits)],
     next,
   });
@@ -79,15 +89,17 @@ export async function findForUser(deps: Deps, user: string, cursor: string | und
     position.after = await STAGE_READERS[position.stage](search);
     if (position.after !== undefined) continue;
     // The log is read newest first, so a name that was found late may have created tokens in records already passed.
-    const stage = position.hasGrown ? position.stage : STAGES[STAGES.indexOf(position.stage) + 1];
+    const stage = position.hasGrown
+      ? position.stage
+      : USER_SEARCH_STAGES[USER_SEARCH_STAGES.indexOf(position.stage) + 1];
     if (stage === undefined) return buildPage(undefined);
     Object.assign(position, { stage, hasGrown: false });
   } while (remainingMs(deps.call) >= reservedMs && results.findings.length < LIMITS.pageRows);
-  return buildPage(writePlace(position));
+  return buildPage(formatUserCursor(position));
 }
 
 function addAliases({ tokens, names, place }: Search, name: string): void {
-  const person = tracePerson(name, tokens);
+  const person = findPersonCredentials(name, tokens);
   const credentials = [...person.signIns, ...person.apiTokens];
   for (const alias of [name, ...person.names, ...credentials.map(({ sub }) => sub)]) names.add(alias);
   place.isKnown ||= credentials.length > 0;
@@ -193,14 +205,15 @@ async function tracePillar(
   reveals: readonly Reveal[] = [],
 ) {
   const { store, names, findMoved, found } = search;
-  search.offered ??= await readOffers(store, names);
-  found.findings.push(...traceUser(versions, names, reveals, search.offered));
-  found.findings.push(...(await findMoved(traceFormerFields(versions, names, reveals, search.offered))));
+  search.offered ??= await readSecretOffers(store, names);
+  found.findings.push(...findSecretsKnownToUser(versions, names, reveals, search.offered));
+  found.findings.push(...(await findMoved(traceRemovedFields(versions, names, reveals, search.offered))));
 }
 
 async function readProposals({ store, user, names, place, found }: Search): Promise<undefined> {
   const openProposals = await readOpenProposals(store);
-  for (const proposal of openProposals) found.findings.push(...(await findShown(store, proposal)));
+  for (const proposal of openProposals)
+    found.findings.push(...(await findUnsealedInProposal(store, proposal)));
   const ownProposals = openProposals.filter(({ author }) => author.tokens.some(({ sub }) => names.has(sub)));
   for (const proposal of ownProposals) found.findings.push(...(await traceProposal(store, proposal, names)));
   place.isKnown ||= ownProposals.length > 0;
@@ -238,7 +251,7 @@ async function readAudit(
 ): Promise<AuditPage | undefined> {
   try {
     const page = await searchAudit(bus, { limit: STEP_SIZE, ...filter, ...(after && { after }) }, call);
-    found.limits.push(...limitsOfAudit(page));
+    found.limits.push(...describeAuditGaps(page));
     return page;
   } catch (error) {
     if (!(error instanceof ColonnadeError && ['conflict', 'not_found'].includes(error.code))) throw error;

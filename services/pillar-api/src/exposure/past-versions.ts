@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { readOutline } from '@colonnade/contracts';
-import type { EstateStore, PillarRecord, PillarVersion, VersionMark } from '@colonnade/estate-store';
-import { fieldIdsOf } from './secrets.ts';
+import type { EstateStore, PillarRecord, PillarVersion, VersionMetadata } from '@colonnade/estate-store';
+import { listSecretFieldIds } from './secrets.ts';
 
 type Store = Pick<EstateStore, 'readScopePage' | 'keepOutlined' | 'listVersions' | 'getPillar'>;
 
-export type Past = {
+export type PastVersions = {
   /**
    * The versions that were in the scopes, with the IDs of their secret fields. Versions of a pillar that are delivered
    * in the same way share one entry.
@@ -22,12 +22,12 @@ const PAGE_SIZE = 250;
  * those with outlines, whose fields and references can lead to other pillars.
  * @param deliveredPids the pids that the scopes deliver now
  */
-export async function readPast(
+export async function readPastVersions(
   store: Store,
   pillarenvs: ReadonlySet<string>,
   deliveredPids: ReadonlySet<string>,
-): Promise<Past> {
-  const past: Past = { stood: new Map(), now: new Map() };
+): Promise<PastVersions> {
+  const past: PastVersions = { stood: new Map(), now: new Map() };
   for await (const marks of readChanged(store, pillarenvs)) {
     const outlined = new Set(await store.keepOutlined(marks.map(({ pid }) => pid)));
     for (const { pid, op, isSecret } of marks) {
@@ -41,7 +41,7 @@ export async function readPast(
 }
 
 /** Yields pages with the newest version of each pillar that was ever in the scopes, unless that is its only one. */
-async function* readChanged(store: Store, pillarenvs: Iterable<string>): AsyncGenerator<VersionMark[]> {
+async function* readChanged(store: Store, pillarenvs: Iterable<string>): AsyncGenerator<VersionMetadata[]> {
   for (const pillarenv of pillarenvs) {
     let after: string | undefined;
     do {
@@ -63,7 +63,7 @@ async function* readVersions(store: Store, pid: string): AsyncGenerator<PillarVe
 }
 
 async function addVersions(
-  { stood }: Past,
+  { stood }: PastVersions,
   versions: AsyncIterable<PillarVersion>,
   pillarenvs: ReadonlySet<string>,
 ): Promise<void> {
@@ -75,6 +75,6 @@ async function addVersions(
     const ids = idsByKey.get(key) ?? new Set();
     if (!idsByKey.has(key)) stood.set(version, ids);
     idsByKey.set(key, ids);
-    for (const id of fieldIdsOf(version)) ids.add(id);
+    for (const id of listSecretFieldIds(version)) ids.add(id);
   }
 }

@@ -1,18 +1,18 @@
 // Follows secrets through proposals, where they can be written and revealed before they are in any pillar.
 import { type AuditEntry, isWholeSecret, LIMITS } from '@colonnade/contracts';
-import { type EstateStore, type PillarVersion, readProposed } from '@colonnade/estate-store';
-import { pidOf, pillarAfter } from '../effects/mutated.ts';
-import { everyProposal, type Proposal, readProposal } from '../estate/stored-proposals.ts';
-import { sealedIds } from '../secrets/sealed-ids.ts';
-import type { FindMoved } from './moved-fields.ts';
-import { type Finding, fieldIdsOf, secretsOf } from './secrets.ts';
+import { type EstateStore, type PillarVersion, parseProposedWrite } from '@colonnade/estate-store';
+import { computePillarAfter, getExistingPid } from '../effects/mutated.ts';
+import { iterateProposals, type Proposal, parseProposal } from '../estate/stored-proposals.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
+import type { MovedFieldFinder } from './moved-fields.ts';
+import { type ExposureFinding, listPillarSecrets, listSecretFieldIds } from './secrets.ts';
 import {
-  ciphertextOf,
-  type Offers,
+  findSecretsKnownToUser,
+  getCiphertext,
+  listUnsealedIds,
   type Reveal,
-  traceFormerFields,
-  traceUser,
-  unsealedIds,
+  type SecretOffers,
+  traceRemovedFields,
 } from './trace.ts';
 
 export type ProposalStore = Pick<
@@ -26,9 +26,12 @@ type RevealEntry = AuditEntry & { revealed?: Omit<Reveal, 'atMs'> | undefined };
 const UNWRITTEN_TICK = Number.MAX_SAFE_INTEGER;
 
 /** Returns the secrets that were offered to a repository's files, in proposals of any state. */
-export async function readOffers(store: ProposalStore, names: ReadonlySet<string>): Promise<Offers> {
+export async function readSecretOffers(
+  store: ProposalStore,
+  names: ReadonlySet<string>,
+): Promise<SecretOffers> {
   const offers = new Map<string, { isOwn: boolean; atMs: number }>();
-  for await (const { author, sealed, createdAtMs: atMs } of everyProposal(store)) {
+  for await (const { author, sealed, createdAtMs: atMs } of iterateProposals(store)) {
     const isOwn = author.tokens.some(({ sub }) => names.has(sub));
     for (const { id } of sealed?.fields ?? []) if (isOwn || !offers.has(id)) offers.set(id, { isOwn, atMs });
   }
@@ -44,15 +47,15 @@ export async function traceProposal(
   { id, author }: Proposal,
   names: ReadonlySet<string>,
   revealed?: { pid: string; fields: Reveal['fields'] },
-): Promise<Finding[]> {
+): Promise<ExposureFinding[]> {
   const reveals = revealed ? [{ atMs: 0, clock: UNWRITTEN_TICK, fields: revealed.fields }] : [];
   const updatedBy = author.tokens.find(({ sub }) => names.has(sub))?.sub ?? '';
-  const findings: Finding[] = [];
+  const findings: ExposureFinding[] = [];
   for await (const { versions, before, after } of readWrites(store, id, revealed?.pid)) {
     const proposed = { ...after, updatedBy };
-    const storedIds = new Set(fieldIdsOf(before));
-    const isRewritten = before === undefined || ciphertextOf(before) !== ciphertextOf(proposed);
-    for (const finding of traceUser([...versions, proposed], names, reveals)) {
+    const storedIds = new Set(listSecretFieldIds(before));
+    const isRewritten = before === undefined || getCiphertext(before) !== getCiphertext(proposed);
+    for (const finding of findSecretsKnownToUser([...versions, proposed], names, reveals)) {
       const { ids } = finding.secret;
       const isNew = ids.length === 0 ? isRewritten : ids.some((fieldId) => !storedIds.has(fieldId));
       if (isNew) findings.push({ ...finding, proposal: id });
@@ -62,12 +65,15 @@ export async function traceProposal(
 }
 
 /** Returns the current secrets whose plain value an open proposal shows to every viewer. */
-export async function findShown(store: ProposalStore, { id }: Proposal): Promise<Finding[]> {
-  const findings: Finding[] = [];
+export async function findUnsealedInProposal(
+  store: ProposalStore,
+  { id }: Proposal,
+): Promise<ExposureFinding[]> {
+  const findings: ExposureFinding[] = [];
   for await (const { before: pillar, after } of readWrites(store, id)) {
     if (pillar === undefined || pillar.op === 'delete') continue;
-    const unsealed = unsealedIds(pillar, after);
-    for (const secret of secretsOf(pillar)) {
+    const unsealed = listUnsealedIds(pillar, after);
+    for (const secret of listPillarSecrets(pillar)) {
       const isShown =
         secret.ids.length === 0
           ? !isWholeSecret(after)
@@ -81,12 +87,12 @@ export async function findShown(store: ProposalStore, { id }: Proposal): Promise
 /** Yields each version that an open proposal would write, with the history of its pillar. */
 async function* readWrites(store: ProposalStore, id: string, onlyPid?: string) {
   const content = await store.getProposed(id);
-  for (const mutation of content === undefined ? [] : readProposed(content).mutations) {
-    const pid = mutation.kind === 'pillar.create' ? mutation.record.pid : pidOf(mutation);
+  for (const mutation of content === undefined ? [] : parseProposedWrite(content).mutations) {
+    const pid = mutation.kind === 'pillar.create' ? mutation.record.pid : getExistingPid(mutation);
     if (pid === undefined || pid !== (onlyPid ?? pid)) continue;
     const versions = await store.listVersions(pid);
     const before = versions.at(-1);
-    const draft = pillarAfter(mutation, before);
+    const draft = computePillarAfter(mutation, before);
     const op = mutation.kind.slice('pillar.'.length);
     if (draft)
       yield {
@@ -99,13 +105,13 @@ async function* readWrites(store: ProposalStore, id: string, onlyPid?: string) {
 
 /** Returns the secrets that these reveals of one pillar showed, whether they are current or still proposed. */
 export async function traceReveals(
-  { store, findMoved }: { store: ProposalStore; findMoved: FindMoved },
+  { store, findMoved }: { store: ProposalStore; findMoved: MovedFieldFinder },
   pid: string,
   names: ReadonlySet<string>,
   entries: readonly RevealEntry[],
-): Promise<Finding[]> {
+): Promise<ExposureFinding[]> {
   const versions = await store.listVersions(pid);
-  const findings: Finding[] = [];
+  const findings: ExposureFinding[] = [];
   const reveals: Reveal[] = [];
   for (const { at, uri, revealed } of entries) {
     const [atMs, fields] = [Date.parse(at), revealed?.fields];
@@ -120,20 +126,20 @@ export async function traceReveals(
     reveals.push({ atMs, fields });
     const record = isTruncated ? undefined : await store.getProposal(id);
     if (record?.state === 'open')
-      findings.push(...(await traceProposal(store, readProposal(record), names, { pid, fields })));
+      findings.push(...(await traceProposal(store, parseProposal(record), names, { pid, fields })));
     // Without the proposal, any version that was written during its lifetime may be the revealed one.
     const couldBeFromProposal = ({ tick, updatedAtMs }: PillarVersion) =>
       record ? tick === record.tick : Math.abs(updatedAtMs - atMs) <= LIMITS.proposalMs;
     // An apply of files stores a proposed secret without applying the proposal.
-    const offeredIds = new Set(record && readProposal(record).sealed?.fields.map((field) => field.id));
+    const offeredIds = new Set(record && parseProposal(record).sealed?.fields.map((field) => field.id));
     const hasOfferedSecret = (version: PillarVersion) =>
-      offeredIds.size > 0 && sealedIds(version).some((sealed) => offeredIds.has(sealed.id));
+      offeredIds.size > 0 && listSealedIds(version).some((sealed) => offeredIds.has(sealed.id));
     for (const { tick } of versions.filter(
       (version) => couldBeFromProposal(version) || hasOfferedSecret(version),
     ))
       reveals.push({ atMs, clock: tick, fields });
   }
-  findings.push(...traceUser(versions, names, reveals));
-  findings.push(...(await findMoved(traceFormerFields(versions, names, reveals))));
+  findings.push(...findSecretsKnownToUser(versions, names, reveals));
+  findings.push(...(await findMoved(traceRemovedFields(versions, names, reveals))));
   return findings.filter(({ why }) => why.includes('revealed'));
 }

@@ -1,9 +1,9 @@
 import { MAX_PILLARENV_CHARS } from '@colonnade/audit';
 import type { Bus } from '@colonnade/bus';
-import { type Call, ColonnadeError, LIMITS, remainingMs, restartCall } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, remainingMs, restartCall } from '@colonnade/contracts';
 import { searchAudit } from '../audit/search.ts';
 import type { MinionKey } from '../minions/reach.ts';
-import { limitsOfAudit } from './secrets.ts';
+import { describeAuditGaps } from './secrets.ts';
 
 /** The environments that a minion was served, which can be any of them if a merger has `PILLARENV_POLICY=trust`. */
 type RequestedEnvs = { envs: Set<string>; limits: string[]; next: string | undefined };
@@ -14,8 +14,8 @@ type RequestedEnvs = { envs: Set<string>; limits: string[]; next: string | undef
  * @param keys all of the minion's names
  * @throws ColonnadeError `unprocessable` for an invalid cursor
  */
-export async function readRequested(
-  { bus, call }: { bus: Pick<Bus, 'request'>; call: Call },
+export async function readRequestedEnvs(
+  { bus, call }: { bus: Pick<Bus, 'request'>; call: CallContext },
   keys: readonly MinionKey[],
   cursor = '0:',
 ): Promise<RequestedEnvs> {
@@ -36,7 +36,7 @@ export async function readRequested(
         for (const env of pillarenv.split(',')) result.envs.add(env.trim());
         if (pillarenv.length >= MAX_PILLARENV_CHARS) result.limits.push(TRUNCATED_NOTE);
       }
-      result.limits.push(...limitsOfAudit(page));
+      result.limits.push(...describeAuditGaps(page));
       after = page.next;
       if (after === undefined) keyIndex += 1;
     } catch (error) {

@@ -1,19 +1,24 @@
 import {
   describeMissingAuditFiles,
-  type Exposed,
+  type ExposedSecret,
   isWholeSecret,
   parseEnv,
   readOutline,
 } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
-import { generatedNameOf, markersIn, sealedIn, writePath } from '@colonnade/value/outline';
-import { commandLine } from '../estate/command-line.ts';
-import { everyRow } from '../estate/estate.ts';
+import {
+  formatFieldPath,
+  getGeneratedPillarName,
+  listMarkers,
+  listSealedFields,
+} from '@colonnade/value/outline';
+import { formatShellCommand } from '../estate/command-line.ts';
+import { iterateRows } from '../estate/estate.ts';
 
-export type Why = Exposed['why'][number];
+export type ExposureReason = ExposedSecret['why'][number];
 
 /** The unit that one command replaces: a whole secret, a secret field, or a generated value and its predecessor. */
-export type Secret = {
+export type PillarSecret = {
   field: string;
   /** The IDs of the encrypted fields. Empty for a whole secret. */
   ids: readonly string[];
@@ -21,13 +26,18 @@ export type Secret = {
 };
 
 /** A secret that someone may know. It is current, unless it is still waiting in `proposal`. */
-export type Finding = { pillar: PillarRecord; secret: Secret; why: readonly Why[]; proposal?: string };
+export type ExposureFinding = {
+  pillar: PillarRecord;
+  secret: PillarSecret;
+  why: readonly ExposureReason[];
+  proposal?: string;
+};
 
 /** One page of findings. `limits` are sentences about what the page could not account for. */
-export type Found = { findings: Finding[]; limits: string[]; next: string | undefined };
+export type ExposureResults = { findings: ExposureFinding[]; limits: string[]; next: string | undefined };
 
 /** Describes what a page of the audit log lacks. */
-export function limitsOfAudit(page: {
+export function describeAuditGaps(page: {
   unverified: number;
   complete_until?: string | undefined;
   missing_files?: number | undefined;
@@ -42,30 +52,30 @@ export function limitsOfAudit(page: {
   ];
 }
 
-export function secretsOf(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Secret[] {
+export function listPillarSecrets(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): PillarSecret[] {
   if (isWholeSecret(pillar)) return [{ field: '', ids: [], isGenerated: false }];
   const outline = pillar.isSecret ? readOutline(pillar.value) : undefined;
-  return markersIn(outline?.value ?? null)
+  return listMarkers(outline?.value ?? null)
     .map(({ path, tag, marker }) => ({
-      field: writePath(path),
-      ids: sealedIn(marker).map(({ id }) => id),
+      field: formatFieldPath(path),
+      ids: listSealedFields(marker).map(({ id }) => id),
       isGenerated: tag === '!generate',
     }))
     .filter(({ ids }) => ids.length > 0);
 }
 
-export function fieldIdsOf(pillar: Pick<PillarRecord, 'value' | 'isSecret'> | undefined): string[] {
-  return pillar === undefined ? [] : secretsOf(pillar).flatMap(({ ids }) => ids);
+export function listSecretFieldIds(pillar: Pick<PillarRecord, 'value' | 'isSecret'> | undefined): string[] {
+  return pillar === undefined ? [] : listPillarSecrets(pillar).flatMap(({ ids }) => ids);
 }
 
 /** Merges the findings that name the same secret. */
-export function joinFindings(findings: readonly Finding[]): Finding[] {
+export function mergeFindings(findings: readonly ExposureFinding[]): ExposureFinding[] {
   const groups = Map.groupBy(
     findings,
     ({ pillar, secret, proposal }) => `${proposal} ${pillar.pid} ${secret.field}`,
   );
   return [...groups.values()].map((group) => ({
-    ...(group[0] as Finding),
+    ...(group[0] as ExposureFinding),
     why: [...new Set(group.flatMap(({ why }) => why))],
   }));
 }
@@ -73,9 +83,9 @@ export function joinFindings(findings: readonly Finding[]): Finding[] {
 /** Formats findings for the API, adding the command that replaces each secret. */
 export async function viewFindings(
   store: Pick<EstateStore, 'listOutlines'>,
-  findings: readonly Finding[],
-): Promise<Exposed[]> {
-  const isPerMinion = ({ pillar }: Finding) => readOutline(pillar.value)?.generated === true;
+  findings: readonly ExposureFinding[],
+): Promise<ExposedSecret[]> {
+  const isPerMinion = ({ pillar }: ExposureFinding) => readOutline(pillar.value)?.generated === true;
   const recipes = findings.some(isPerMinion) ? await readRecipes(store) : undefined;
   return findings.map((finding) => {
     const { pillar, secret, why, proposal } = finding;
@@ -83,7 +93,7 @@ export async function viewFindings(
     const args = isPerMinion(finding)
       ? buildMinionRotateCommand(pillar, recipes?.get(name))
       : buildReplaceCommand(secret.isGenerated, toPillarArgs(pillar), secret.field);
-    const command = proposal ? `colonnade proposal close ${proposal}` : commandLine(args);
+    const command = proposal ? `colonnade proposal close ${proposal}` : formatShellCommand(args);
     return { pid, tgt_type, tgt_id, pillarenv, name, field: secret.field, why: [...why], command, proposal };
   });
 }
@@ -93,10 +103,10 @@ type Recipe = { pillar: PillarRecord; field: string };
 /** Returns the `per: minion` recipes, keyed by the name of the pillars that they generate. */
 async function readRecipes(store: Pick<EstateStore, 'listOutlines'>): Promise<Map<string, Recipe>> {
   const recipes = new Map<string, Recipe>();
-  for await (const pillar of everyRow((page) => store.listOutlines(page))) {
-    for (const { tag, marker, path } of markersIn(readOutline(pillar.value)?.value ?? null)) {
-      const name = tag === '!generate' ? generatedNameOf(marker) : undefined;
-      if (name !== undefined) recipes.set(name, { pillar, field: writePath(path) });
+  for await (const pillar of iterateRows((page) => store.listOutlines(page))) {
+    for (const { tag, marker, path } of listMarkers(readOutline(pillar.value)?.value ?? null)) {
+      const name = tag === '!generate' ? getGeneratedPillarName(marker) : undefined;
+      if (name !== undefined) recipes.set(name, { pillar, field: formatFieldPath(path) });
     }
   }
   return recipes;

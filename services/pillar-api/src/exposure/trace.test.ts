@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
 import type { PillarVersion } from '@colonnade/estate-store';
-import { sealedIds } from '../secrets/sealed-ids.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
 import { viewFindings } from './secrets.ts';
-import { type Reveal, traceUser } from './trace.ts';
+import { findSecretsKnownToUser, type Reveal } from './trace.ts';
 
 const [ID_A, ID_B] = ['a'.repeat(12), 'b'.repeat(12)];
 const wholeSecret = (text: string) => ({ value: { $enc: { ct_b64: text } } });
@@ -117,7 +117,7 @@ const CASES: Record<string, [Partial<PillarVersion>[], string, Reveal?]> = {
 
 test('follows each plaintext through the history to find what a user may know', () => {
   for (const [name, [drafts, expected, reveal]] of Object.entries(CASES)) {
-    const findings = traceUser(buildVersions(drafts), new Set(['ada']), reveal ? [reveal] : []);
+    const findings = findSecretsKnownToUser(buildVersions(drafts), new Set(['ada']), reveal ? [reveal] : []);
     assert.equal(findings.map(({ secret, why }) => `${secret.field} ${why}`).join(';'), expected, name);
   }
 });
@@ -125,16 +125,18 @@ test('follows each plaintext through the history to find what a user may know', 
 test('commands are quoted for a shell', async () => {
   const versions = buildVersions([{ ...fields({ 'a b': ID_A }), ...ADA, name: "it's $HOME" }]);
   const store = { listOutlines: () => assert.fail() };
-  const [row] = await viewFindings(store, traceUser(versions, new Set(['ada']), []));
+  const [row] = await viewFindings(store, findSecretsKnownToUser(versions, new Set(['ada']), []));
   assert.equal(row?.command, `colonnade pillar replace 'it'\\''s $HOME' --base --field 'a b'`);
 });
 
 test('a proposed secret is known to its supplier, and not to the person who applied the files', () => {
   for (const content of [wholeSecret('1'), fields({ key: ID_A })]) {
     const versions = buildVersions([{ ...content, ...ADA }]);
-    const id = sealedIds(versions[0])[0]?.id ?? '';
+    const id = listSealedIds(versions[0])[0]?.id ?? '';
     const listReasons = (name: string, isOwn: boolean, atMs: number) =>
-      traceUser(versions, new Set([name]), [], new Map([[id, { isOwn, atMs }]])).flatMap(({ why }) => why);
+      findSecretsKnownToUser(versions, new Set([name]), [], new Map([[id, { isOwn, atMs }]])).flatMap(
+        ({ why }) => why,
+      );
     assert.deepEqual(listReasons('lead', true, 500), ['wrote']);
     assert.deepEqual(listReasons('ada', false, 500), []);
     assert.deepEqual(listReasons('ada', false, 1500), ['wrote'], 'it was stored before it was proposed');

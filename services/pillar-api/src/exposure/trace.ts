@@ -1,8 +1,14 @@
 import { isWholeSecret, readOutline } from '@colonnade/contracts';
 import type { PillarVersion } from '@colonnade/estate-store';
-import { findField, markersIn, outlineOf, parsePath } from '@colonnade/value/outline';
-import { sealedIds } from '../secrets/sealed-ids.ts';
-import { type Finding, fieldIdsOf, type Secret, secretsOf, type Why } from './secrets.ts';
+import { findField, listMarkers, parsePath, valueToOutline } from '@colonnade/value/outline';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
+import {
+  type ExposureFinding,
+  type ExposureReason,
+  listPillarSecrets,
+  listSecretFieldIds,
+  type PillarSecret,
+} from './secrets.ts';
 
 /** Follows one pillar's secrets through its versions, without I/O or access to plaintext. */
 
@@ -16,10 +22,10 @@ export type Reveal = {
 };
 
 /** The proposed secrets by ID: whether the user proposed each one, and when it was proposed. */
-export type Offers = ReadonlyMap<string, { isOwn: boolean; atMs: number }>;
+export type SecretOffers = ReadonlyMap<string, { isOwn: boolean; atMs: number }>;
 
 /** The reasons a user may know a plaintext. Versions with the same plaintext share one set. */
-type Reasons = Set<Why>;
+type Reasons = Set<ExposureReason>;
 
 /**
  * Returns a pillar's current secrets that the user may know.
@@ -27,35 +33,35 @@ type Reasons = Set<Why>;
  * @param names every name that the user has acted under
  * @param offers a secret from a proposal is known to its author, and not to the person who applied the files
  */
-export function traceUser(
+export function findSecretsKnownToUser(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
   reveals: readonly Reveal[],
-  offers: Offers = new Map(),
-): Finding[] {
+  offers: SecretOffers = new Map(),
+): ExposureFinding[] {
   const pillar = versions.at(-1);
   if (pillar === undefined || pillar.op === 'delete') return [];
   const { fields, whole } = traceVersions(versions, names, reveals, offers);
-  const getReasons = ({ ids }: Secret) =>
+  const getReasons = ({ ids }: PillarSecret) =>
     ids.length === 0 ? whole : new Set(ids.flatMap((id) => [...(fields.get(id) ?? [])]));
-  return secretsOf(pillar)
+  return listPillarSecrets(pillar)
     .map((secret) => ({ pillar, secret, why: [...getReasons(secret)] }))
     .filter(({ why }) => why.length > 0);
 }
 
-/** Like `traceUser`, but for the fields that the pillar no longer has. The result is keyed by their IDs. */
-export function traceFormerFields(
+/** Like `findSecretsKnownToUser`, but for the fields that the pillar no longer has. The result is keyed by their IDs. */
+export function traceRemovedFields(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
   reveals: readonly Reveal[],
-  offers: Offers = new Map(),
+  offers: SecretOffers = new Map(),
 ): Map<string, Reasons> {
   const { fields } = traceVersions(versions, names, reveals, offers);
   // The audit log still names a revealed field after its versions are gone.
   for (const id of reveals.flatMap((reveal) => reveal.fields ?? []))
     if (!fields.has(id)) fields.set(id, new Set(['revealed']));
   const last = versions.at(-1);
-  const current = new Set(last?.op === 'delete' ? [] : fieldIdsOf(last));
+  const current = new Set(last?.op === 'delete' ? [] : listSecretFieldIds(last));
   return new Map([...fields].filter(([id, reasons]) => reasons.size > 0 && !current.has(id)));
 }
 
@@ -64,7 +70,7 @@ function traceVersions(
   versions: readonly PillarVersion[],
   names: ReadonlySet<string>,
   reveals: readonly Reveal[],
-  offers: Offers,
+  offers: SecretOffers,
 ): { fields: Map<string, Reasons>; whole: Reasons } {
   const byVersion = Map.groupBy(reveals, (reveal) => findRevealedVersion(versions, reveal));
   const revealedIds = new Set(reveals.flatMap(({ fields }) => fields ?? []));
@@ -73,17 +79,17 @@ function traceVersions(
   let wholeReasons: Reasons = new Set();
   for (const [i, version] of versions.entries()) {
     const before = versions[i - 1];
-    const authorReasons: Why[] = isAuthor(version, before, names) ? ['wrote'] : [];
-    const getAuthorReasons = (id = ''): Why[] => {
+    const authorReasons: ExposureReason[] = isAuthor(version, before, names) ? ['wrote'] : [];
+    const getAuthorReasons = (id = ''): ExposureReason[] => {
       const offer = offers.get(id);
       return offer?.isOwn === false && offer.atMs <= version.updatedAtMs ? [] : authorReasons;
     };
-    const revealReasons = (byVersion.get(version) ?? []).flatMap((reveal): Why[] =>
+    const revealReasons = (byVersion.get(version) ?? []).flatMap((reveal): ExposureReason[] =>
       reveal.fields ? [] : [reveal.why ?? 'revealed'],
     );
     if (version.isSecret && (version.purged || isWholeSecret(version))) {
-      const key = ciphertextOf(version) ?? version;
-      const id = offers.size > 0 ? sealedIds(version)[0]?.id : undefined;
+      const key = getCiphertext(version) ?? version;
+      const id = offers.size > 0 ? listSealedIds(version)[0]?.id : undefined;
       wholeReasons =
         reasonsByCiphertext.get(key) ??
         computeWholeSecretReasons(
@@ -99,11 +105,11 @@ function traceVersions(
     }
     // Mark an unsealed secret as exposed, because a restore can make the same plaintext secret again.
     if (before && isWholeSecret(before) && !version.isSecret) wholeReasons.add('was-plain');
-    for (const id of unsealedIds(before, version)) fields.get(id)?.add('was-plain');
+    for (const id of listUnsealedIds(before, version)) fields.get(id)?.add('was-plain');
     // There is no way to tell which fields the purged versions had.
     const wasRevealed =
       before?.purged === true && [...reasonsByCiphertext.values()].some((reasons) => reasons.has('revealed'));
-    for (const { ids, isGenerated } of secretsOf(version)) {
+    for (const { ids, isGenerated } of listPillarSecrets(version)) {
       for (const id of ids) {
         const reasons =
           fields.get(id) ??
@@ -123,12 +129,12 @@ function traceVersions(
 }
 
 /** Returns the IDs of the secret fields that this version replaces with plain values. */
-export function unsealedIds(before: PillarVersion | undefined, version: PillarVersion): string[] {
+export function listUnsealedIds(before: PillarVersion | undefined, version: PillarVersion): string[] {
   if (before === undefined || version.purged) return [];
-  const outline = readOutline(version.value)?.value ?? outlineOf(version.value);
-  return secretsOf(before).flatMap(({ field, ids }) => {
+  const outline = readOutline(version.value)?.value ?? valueToOutline(version.value);
+  return listPillarSecrets(before).flatMap(({ field, ids }) => {
     const current = findField(outline, parsePath(field));
-    return current === undefined || markersIn(current.value).length > 0 ? [] : ids;
+    return current === undefined || listMarkers(current.value).length > 0 ? [] : ids;
   });
 }
 
@@ -159,7 +165,7 @@ function isAuthor(
 }
 
 /** The ciphertext identifies a value even across a rewrap, which changes only the wrapped key. */
-export function ciphertextOf({ value }: PillarVersion): string | undefined {
+export function getCiphertext({ value }: PillarVersion): string | undefined {
   return (value as { $enc?: { ct_b64?: string } } | null)?.$enc?.ct_b64;
 }
 
@@ -171,7 +177,7 @@ function computeWholeSecretReasons(
   { op }: PillarVersion,
   before: PillarVersion | undefined,
   { last, all }: { last: Reasons; all: ReadonlyMap<unknown, Reasons> },
-  authorReasons: readonly Why[],
+  authorReasons: readonly ExposureReason[],
 ): Reasons {
   if (before === undefined) return new Set(authorReasons);
   if (!before.isSecret) return new Set([...authorReasons, 'was-plain']);
@@ -186,8 +192,8 @@ function computeWholeSecretReasons(
 function getInheritedReasons(
   before: PillarVersion | undefined,
   wholeReasons: Reasons,
-  authorReasons: readonly Why[],
-): Why[] {
+  authorReasons: readonly ExposureReason[],
+): ExposureReason[] {
   if (before?.purged) return [before.isSecret ? 'purged' : 'was-plain'];
   if (before === undefined || !isWholeSecret(before)) return [];
   // The author had to reveal the whole secret to split it.

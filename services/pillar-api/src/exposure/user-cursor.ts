@@ -2,10 +2,18 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { z } from 'zod';
 
 /** The stages of the search for a user's secrets, in order. */
-export const STAGES = ['tokens', 'reveals', 'unseals', 'pillars', 'deleted', 'proposals', 'records'] as const;
+export const USER_SEARCH_STAGES = [
+  'tokens',
+  'reveals',
+  'unseals',
+  'pillars',
+  'deleted',
+  'proposals',
+  'records',
+] as const;
 
 const zUserCursor = z.object({
-  stage: z.enum(STAGES),
+  stage: z.enum(USER_SEARCH_STAGES),
   after: z.string().optional(),
   /** The names of tokens that the user created and that only the audit log remembers. */
   carried: z.array(z.string()),
@@ -14,15 +22,15 @@ const zUserCursor = z.object({
   /** Whether any record so far has named the user. */
   isKnown: z.boolean(),
 });
-export type Place = z.infer<typeof zUserCursor>;
+export type UserCursor = z.infer<typeof zUserCursor>;
 
-export function writePlace(cursor: Place): string {
+export function formatUserCursor(cursor: UserCursor): string {
   return JSON.stringify(cursor);
 }
 
 /** @throws ColonnadeError `unprocessable` */
-export function readPlace(cursor: string | undefined): Place {
-  const start: Place = { stage: 'tokens', carried: [], hasGrown: false, isKnown: false };
+export function parseUserCursor(cursor: string | undefined): UserCursor {
+  const start: UserCursor = { stage: 'tokens', carried: [], hasGrown: false, isKnown: false };
   // A cursor from 0.3.0 restarts the search. That is allowed, because a secret may appear on several pages.
   if (cursor === undefined || /^(?:audit|pillars):/u.test(cursor)) return start;
   try {

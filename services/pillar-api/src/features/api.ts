@@ -1,40 +1,40 @@
-import { totalsRoute } from '../estate/totals.ts';
-import { generateRoute } from '../generated/generate-route.ts';
+import { createTotalsRoute } from '../estate/totals.ts';
+import { createGenerateRoute } from '../generated/generate-route.ts';
 import { createIdempotency } from '../http/idempotency.ts';
 import { listTouchedRoute } from '../minions/list-touched.ts';
 import { registerMinionRoute } from '../minions/register-minion.ts';
 import { reportRoutes } from '../minions/states/record.ts';
 import { allRoutes } from '../routes/index.generated.ts';
-import type { Base } from './base.ts';
-import { addEstate, type EstateFeature } from './estate.ts';
+import type { BaseContext } from './base.ts';
+import { addEstateFeature, type EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';
-import { addHealth } from './health.ts';
-import { addUpkeep } from './upkeep.ts';
+import { addHealthFeature } from './health.ts';
+import { addMaintenanceFeature } from './upkeep.ts';
 
-export type ApiFeature = ReturnType<typeof addApi>;
+export type ApiFeature = ReturnType<typeof addApiFeature>;
 
 /** Adds everything that a process with the `eventsFeature` role leaves out. */
-export function addApi(base: Base, eventsFeature: EventsFeature) {
-  const estate = addEstate(base);
+export function addApiFeature(base: BaseContext, eventsFeature: EventsFeature) {
+  const estate = addEstateFeature(base);
   const routes = allRoutes({
     ...base,
     ...base.signInSetup,
     ...estate,
     ...eventsFeature,
-    ...addUpkeep(base, estate),
-    ...addHealth(base, estate, eventsFeature),
+    ...addMaintenanceFeature(base, estate),
+    ...addHealthFeature(base, estate, eventsFeature),
     idempotency: createIdempotency(base.store, base.kms),
   });
   return { ...estate, routes, busRoutes: listBusRoutes(base, estate) };
 }
 
 function listBusRoutes(
-  { config, store, bus, kms, keys, auditor, events }: Base,
+  { config, store, bus, kms, keys, auditor, events }: BaseContext,
   { estate, lifecycle }: EstateFeature,
 ) {
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
-  const generate = generateRoute({ estate, kms, keys, auditor });
-  return [register, generate, listTouchedRoute(store), totalsRoute(store), ...reportRoutes(store, bus)];
+  const generate = createGenerateRoute({ estate, kms, keys, auditor });
+  return [register, generate, listTouchedRoute(store), createTotalsRoute(store), ...reportRoutes(store, bus)];
 }

@@ -1,25 +1,25 @@
 import { openAuditor } from '@colonnade/audit';
-import { type Bus, busChecks, connectService, type ServedService } from '@colonnade/bus';
-import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/estate-store';
-import { placeOf } from '@colonnade/estate-store/settings';
+import { type Bus, connectService, createBusChecks, type RunningBusService } from '@colonnade/bus';
+import { type EstateStore, findSqliteVersionProblem, openEstateStore } from '@colonnade/estate-store';
+import { getEstateLocation } from '@colonnade/estate-store/settings';
 import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
 import { createHealth, createMetrics, type Health, type Logger } from '@colonnade/service-kit';
 import { startDateGuard } from '@colonnade/service-kit/date-guard';
-import { startFitness } from '@colonnade/service-kit/fitness';
+import { startFitnessMonitor } from '@colonnade/service-kit/fitness';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { needAtRestart } from '@colonnade/service-kit/restart';
+import { registerNeededFiles } from '@colonnade/service-kit/restart';
 import { VERSION } from '@colonnade/service-kit/version';
 import { checkCaFile, checkKeyPair, watchFiles } from '@colonnade/service-kit/watch-files';
-import { readOidc } from '../auth/oidc.ts';
+import { loadOidcVerifier } from '../auth/oidc.ts';
 import { readSignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
-import { rememberInStore } from '../estate/date-memory.ts';
+import { createStoreDateMemory } from '../estate/date-memory.ts';
 import { watchWrites } from '../health/store-writes.ts';
 import { registerFirstAdmin, registerNewAdmin } from '../identity/bootstrap-token.ts';
-import { recordRetired, retireBootstrapTokens } from '../identity/retired-token.ts';
+import { auditRetiredTokens, retireBootstrapTokens } from '../identity/retired-token.ts';
 import { declineLeases, identityJobs } from '../jobs.ts';
 import { createKms } from '../kms/kms.ts';
-import { createEvents } from '../telemetry.ts';
+import { createTelemetry } from '../telemetry.ts';
 import { createJobList } from './job-list.ts';
 
 export const SERVICE = {
@@ -28,17 +28,17 @@ export const SERVICE = {
   description: 'Owns the estate; HTTP',
 } as const;
 
-export type Base = Awaited<ReturnType<typeof openBase>>;
+export type BaseContext = Awaited<ReturnType<typeof openBaseContext>>;
 
 /** Opens the store, the bus and the other things that every role needs. Features add their resources to `stack`. */
-export async function openBase(stack: AsyncDisposableStack, config: PillarApiConfig, logger: Logger) {
+export async function openBaseContext(stack: AsyncDisposableStack, config: PillarApiConfig, logger: Logger) {
   const metrics = createMetrics(SERVICE.name);
-  const telemetry = createEvents(logger, metrics);
+  const telemetry = createTelemetry(logger, metrics);
   const signInSetup = readSignInSetup(config, telemetry.issuerFailed);
   const isRetired = isBootstrapRetired(signInSetup.signInSettings, config.bootstrapTokenFile);
   const store = stack.use(watchWrites(await openStore(config, logger), metrics));
-  const dateGuard = stack.use(await startDateGuard(rememberInStore(store), logger));
-  stack.use(needAtRestart(() => (store.file ? [store.file] : [])));
+  const dateGuard = stack.use(await startDateGuard(createStoreDateMemory(store), logger));
+  stack.use(registerNeededFiles(() => (store.file ? [store.file] : [])));
   const retired = isRetired ? await retireBootstrapTokens(store) : [];
   const bootstrap = { store, file: config.bootstrapTokenFile, events: telemetry };
   await registerFirstAdmin(bootstrap);
@@ -60,7 +60,7 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
     identityJobs({
       events: telemetry,
       registerNewAdmin: () => registerNewAdmin({ ...bootstrap, kms, auditor }),
-      recordRetired: () => recordRetired(auditor, retired),
+      recordRetired: () => auditRetiredTokens(auditor, retired),
     }),
   );
   const resources = {
@@ -83,15 +83,15 @@ export async function openBase(stack: AsyncDisposableStack, config: PillarApiCon
     dateGuard,
     signInSetup,
     isRetired,
-    oidc: readOidc(config, signInSetup.signInSettings?.people),
+    oidc: loadOidcVerifier(config, signInSetup.signInSettings?.people),
     keys: createKeySet({ fetchKeys: (call) => kms.jwks(call) }),
     rates: createRateLimiter({ perMinute: config.requestsPerMinute, burst: config.requestsBurst }),
   };
 }
 
 function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore> {
-  const location = placeOf(config);
-  const problem = location.kind === 'sqlite' ? findSqliteFault() : undefined;
+  const location = getEstateLocation(config);
+  const problem = location.kind === 'sqlite' ? findSqliteVersionProblem() : undefined;
   if (problem !== undefined) logger.warn({}, problem);
   return openEstateStore(location, {
     newIncarnation: config.storeRestored,
@@ -111,14 +111,14 @@ type FitnessDeps = {
 
 function watchFitness({ stack, config, logger, store, bus, health }: FitnessDeps) {
   /** Filled in once the process answers requests on the bus. */
-  const busState: { served?: ServedService } = {};
+  const busState: { served?: RunningBusService } = {};
   const fitness = stack.use(
-    startFitness({
+    startFitnessMonitor({
       service: SERVICE.name,
       ...(config.apiRole !== 'all' && { role: config.apiRole }),
       hostName: config.hostName,
       channel: bus.peers,
-      checks: { store: () => store.ping(), ...busChecks(bus) },
+      checks: { store: () => store.ping(), ...createBusChecks(bus) },
       canTakeOver: () => busState.served !== undefined,
       health,
       logger,

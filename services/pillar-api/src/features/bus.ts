@@ -1,17 +1,17 @@
 import { withIssuerVitals } from '@colonnade/identity';
 import { withReadiness } from '@colonnade/service-kit/vitals';
-import { createOwnVitals } from '../health/own-vitals.ts';
+import { createOwnVitalsReader } from '../health/own-vitals.ts';
 import type { ApiFeature } from './api.ts';
-import { type Base, SERVICE } from './base.ts';
+import { type BaseContext, SERVICE } from './base.ts';
 
 /** Answers the other services. Without `api`, the process only answers pings and reports its vitals. */
-export async function serveBus(base: Base, api: ApiFeature | undefined): Promise<void> {
+export async function serveBus(base: BaseContext, api: ApiFeature | undefined): Promise<void> {
   const { stack, config, store, bus, events, health, fitness, signInSetup, onBus } = base;
   const readOwnVitals = withIssuerVitals(
     signInSetup.signInSettings,
     withReadiness(
       health,
-      createOwnVitals(config, store, events.countRequests, () => api?.generator.lastPass()),
+      createOwnVitalsReader(config, store, events.countRequests, () => api?.generator.lastPass()),
     ),
     signInSetup.issuerFaults,
   );

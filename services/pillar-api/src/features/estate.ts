@@ -1,37 +1,37 @@
 import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { createGate } from '../approvals/gate.ts';
+import { createApprovalGate } from '../approvals/gate.ts';
 import { listSignInRoles } from '../auth/sign-in-roles.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
-import { createChanges } from '../estate/live-feed/changes.ts';
-import { createRelay } from '../estate/outbox-relay.ts';
+import { createChangeStreams } from '../estate/live-feed/changes.ts';
+import { createOutboxRelay } from '../estate/outbox-relay.ts';
 import { createOlderApiCheck } from '../estate/upgraded.ts';
-import { createGenerator } from '../generated/generator.ts';
-import { estateJobs, leasesOf } from '../jobs.ts';
-import { createLifecycle } from '../minions/lifecycle.ts';
+import { createValueGenerator } from '../generated/generator.ts';
+import { defineLeases, estateJobs } from '../jobs.ts';
+import { createMinionLifecycle } from '../minions/lifecycle.ts';
 import { createMembershipRepair } from '../minions/membership/repair.ts';
 import { createSyntaxCheck } from '../pipeline/checks/syntax.ts';
 import { createEstate } from '../pipeline/submit.ts';
 import { describeWrite } from '../routes/write-outcome.ts';
-import { createSchemas } from '../schemas/schemas.ts';
+import { createSchemaEngine } from '../schemas/schemas.ts';
 import { createTaskIdentities } from '../tasks/task-identities.ts';
 import { createTaskStates } from '../tasks/task-states.ts';
-import type { Base } from './base.ts';
+import type { BaseContext } from './base.ts';
 
-export type EstateFeature = ReturnType<typeof addEstate>;
+export type EstateFeature = ReturnType<typeof addEstateFeature>;
 
 /** Adds the pipeline that writes the estate, and the jobs that follow each write. */
-export function addEstate(base: Base) {
+export function addEstateFeature(base: BaseContext) {
   const { stack, config, store, jobStore, bus, kms, auditor, events, jobs, signInSetup, oidc } = base;
   base.health.addCheck('outbox', () => checkOutbox(store, config.outboxMaxAgeMs));
-  const schemas = stack.use(createSchemas());
-  const relay = createRelay({ store, bus, events, lease: leasesOf(jobStore, config).relay });
+  const schemas = stack.use(createSchemaEngine());
+  const relay = createOutboxRelay({ store, bus, events, lease: defineLeases(jobStore, config).relay });
   // An entry that says "ended" is final, so a jump of the date must not write one. Readers check the expiry themselves.
   const nowMs = base.dateGuard.earliestNowMs;
   const taskStates = createTaskStates({ store, bus, nowMs, onFault: events.taskStatesFailed });
-  const changes = createChanges(store);
+  const changes = createChangeStreams(store);
   const references = createReferenceCache(store);
-  const lifecycle = createLifecycle(store, bus, config.deletionHooks);
+  const lifecycle = createMinionLifecycle(store, bus, config.deletionHooks);
   const maxBytes = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib * 2 ** 20 : Infinity;
   const estate = createEstate({
     store,
@@ -40,7 +40,7 @@ export function addEstate(base: Base) {
     references,
     lifecycle,
     compatibility: config.compatibility,
-    createGate: (deps) => createGate({ ...deps, config, hasOlderApi: createOlderApiCheck(bus) }),
+    createGate: (deps) => createApprovalGate({ ...deps, config, hasOlderApi: createOlderApiCheck(bus) }),
     listSignInRoles: () => listSignInRoles(signInSetup.signInSettings, oidc?.groupRoles),
     checkSyntax: createSyntaxCheck(bus),
     describeWrite: (change, outcome) =>
@@ -63,7 +63,7 @@ export function addEstate(base: Base) {
     },
   });
   const memberships = createMembershipRepair(estate, events.membershipsSettled);
-  const generator = createGenerator(store, { estate, kms, auditor }, base.dateGuard);
+  const generator = createValueGenerator(store, { estate, kms, auditor }, base.dateGuard);
   const identities = createTaskIdentities({ store, kms, taskStates, events });
   const feature = { estate, schemas, references, lifecycle, changes, generator, identities };
   jobs.add(estateJobs({ ...base, ...feature, store: jobStore, relay, taskStates, memberships }));

@@ -1,26 +1,28 @@
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { eventJobs } from '../jobs.ts';
-import { createSchemas } from '../schemas/schemas.ts';
-import { createPace } from '../service-events/pace.ts';
-import { createRoom, type Room } from '../service-events/room.ts';
+import { createSchemaEngine } from '../schemas/schemas.ts';
+import { createEventPacer } from '../service-events/pace.ts';
+import { createStreamCapacity, type StreamCapacity } from '../service-events/room.ts';
 import { createSubscriptions } from '../subscriptions/exchange.ts';
-import type { Base } from './base.ts';
+import type { BaseContext } from './base.ts';
 
-export type EventsFeature = ReturnType<typeof addEvents>;
+export type EventsFeature = ReturnType<typeof addEventsFeature>;
 
 /** Adds the events that services publish, and the delivery of events to subscribers. */
-export function addEvents(base: Base) {
+export function addEventsFeature(base: BaseContext) {
   const { stack, config, jobStore, bus, jobs } = base;
   // Events have their own thread, so that a burst of them cannot crowd out the schemas of pillars.
-  const eventSchemas = stack.use(createSchemas({ maxWaiting: 2048, maxWaitingOfOne: 512, batchSize: 64 }));
+  const eventSchemas = stack.use(
+    createSchemaEngine({ maxWaiting: 2048, maxWaitingOfOne: 512, batchSize: 64 }),
+  );
   const eventRates = createRateLimiter({ perMinute: config.eventsPerMinute, burst: config.eventsPerMinute });
-  const capacity: Room = createRoom({
+  const capacity: StreamCapacity = createStreamCapacity({
     bus,
     readInboxes: (streamEnds) => subscriptions.readReaders(streamEnds),
     wake: () => jobs.wake('makeRoom'),
     requestBudgetMs: config.requestBudgetMs,
   });
-  const deps = { room: capacity, eventSchemas, eventRates, pace: createPace() };
+  const deps = { room: capacity, eventSchemas, eventRates, pace: createEventPacer() };
   const subscriptions = stack.use(createSubscriptions(config, { ...base, ...deps }));
   const wakeDelivery = (): void => jobs.wake('deliverEvents');
   jobs.add(eventJobs({ ...base, room: capacity, store: jobStore, subscriptions, wakeDelivery }));

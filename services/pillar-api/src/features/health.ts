@@ -1,23 +1,23 @@
 import { findStuckProtections } from '../approvals/approvers.ts';
-import { createEmergencySearch } from '../approvals/emergencies.ts';
-import { createExaminer } from '../health/examine.ts';
+import { createEmergencyCheck } from '../approvals/emergencies.ts';
+import { createHealthExaminer } from '../health/examine.ts';
 import { healthJobs } from '../jobs.ts';
 import { watchEvidence } from '../minions/states/evidence.ts';
-import type { Base } from './base.ts';
+import type { BaseContext } from './base.ts';
 import type { EstateFeature } from './estate.ts';
 import type { EventsFeature } from './events.ts';
 
 /** Adds the health report of the whole installation. */
-export function addHealth(
-  base: Base,
+export function addHealthFeature(
+  base: BaseContext,
   { references, generator }: EstateFeature,
   { subscriptions }: EventsFeature,
 ) {
   const { config, store, bus, events, jobs, signInSetup, onBus } = base;
   const evidence = watchEvidence({ store, bus, isRefused: () => onBus.served?.isRefused() ?? false });
-  const examine = createExaminer({
+  const examine = createHealthExaminer({
     evidence,
-    findEmergencies: createEmergencySearch(store),
+    findEmergencies: createEmergencyCheck(store),
     findStuckProtections: () =>
       findStuckProtections(store, {
         signInSettings: signInSetup.signInSettings,

@@ -1,28 +1,28 @@
-import { opsRoutes } from '@colonnade/service-kit';
-import { createTokenUse } from '../auth/token-use.ts';
-import { createWorkloads } from '../auth/workload.ts';
-import { serveCookie } from '../console/cookie-routes.ts';
+import { createOpsRoutes } from '@colonnade/service-kit';
+import { createTokenUseRecorder } from '../auth/token-use.ts';
+import { createWorkloadAuthenticator } from '../auth/workload.ts';
+import { registerCookieRoutes } from '../console/cookie-routes.ts';
 import { serveConsole } from '../console/serve.ts';
 import { createApp } from '../http/app.ts';
-import { createAudit, recordSuppressed } from '../http/audit.ts';
+import { createApiAuditPlugin, recordSuppressedDenials } from '../http/audit.ts';
 import type { DenialLimit } from '../http/denials.ts';
 import { createDenialLimit } from '../http/denials.ts';
 import { discoveryRoutes } from '../identity/discovery.ts';
 import { httpJobs } from '../jobs.ts';
 import { openApiRoutes } from '../openapi/serve.ts';
-import { publishAndPull } from '../routes/events.ts';
-import { countRefusals } from '../service-events/count-refusals.ts';
+import { publishAndPullRoutes } from '../routes/events.ts';
+import { registerRefusalCounter } from '../service-events/count-refusals.ts';
 import type { ApiFeature } from './api.ts';
-import { type Base, SERVICE } from './base.ts';
+import { type BaseContext, SERVICE } from './base.ts';
 import type { EventsFeature } from './events.ts';
 
 /** Adds the limit on denied requests, and the job that records those beyond it. */
-export function addDenialLimit({ stack, config, auditor, events, jobs }: Base): DenialLimit {
+export function addDenialLimit({ stack, config, auditor, events, jobs }: BaseContext): DenialLimit {
   const denials = stack.use(
     createDenialLimit({
       perMinute: config.denialsPerMinute,
       report: (summary) =>
-        recordSuppressed(auditor, SERVICE.name, summary).catch((error) =>
+        recordSuppressedDenials(auditor, SERVICE.name, summary).catch((error) =>
           events.suppressedUnrecorded({ total: summary.total, error }),
         ),
     }),
@@ -34,23 +34,23 @@ export function addDenialLimit({ stack, config, auditor, events, jobs }: Base): 
 type HttpFeatures = { events: EventsFeature; api: ApiFeature | undefined; denials: DenialLimit };
 
 /** @returns the URL that the server listens on */
-export async function serveHttp(base: Base, { events, api, denials }: HttpFeatures): Promise<string> {
+export async function serveHttp(base: BaseContext, { events, api, denials }: HttpFeatures): Promise<string> {
   const { stack, config, store, kms, keys, oidc, rates, auditor, watch, health, metrics, isRetired } = base;
-  const audit = stack.use(createAudit({ auditor, watch, mode: config.auditMode, store }));
+  const audit = stack.use(createApiAuditPlugin({ auditor, watch, mode: config.auditMode, store }));
   const publicUrl = base.signInSetup.signInSettings?.url;
   const app = createApp({
     authenticator: {
       store,
       oidc,
-      workloads: createWorkloads(store, keys),
-      noteUse: createTokenUse(store),
+      workloads: createWorkloadAuthenticator(store, keys),
+      noteUse: createTokenUseRecorder(store),
       isBootstrapRetired: isRetired,
     },
     publicUrl,
     rates,
-    routes: api?.routes ?? publishAndPull({ ...base, ...events, estate: { store } }),
+    routes: api?.routes ?? publishAndPullRoutes({ ...base, ...events, estate: { store } }),
     isForEvents: api === undefined,
-    opsRoutes: [...opsRoutes(health, metrics), ...openApiRoutes(), ...discoveryRoutes(keys)],
+    opsRoutes: [...createOpsRoutes(health, metrics), ...openApiRoutes(), ...discoveryRoutes(keys)],
     metricsAnonymous: config.metricsAnonymous,
     denials,
     audit,
@@ -58,10 +58,10 @@ export async function serveHttp(base: Base, { events, api, denials }: HttpFeatur
     events: base.events,
     requestBudgetMs: config.requestBudgetMs,
   });
-  countRefusals(app, base.events);
+  registerRefusalCounter(app, base.events);
   if (api !== undefined) {
     serveConsole(app, config);
-    serveCookie(app, { estate: api.estate, kms }, publicUrl);
+    registerCookieRoutes(app, { estate: api.estate, kms }, publicUrl);
   }
   stack.defer(() => app.close());
   // Closing the app waits for open responses, so change streams and requests to the exchange must end first.

@@ -1,14 +1,14 @@
-import { removeEnded } from '../approvals/upkeep.ts';
-import { createRetention } from '../estate/retention.ts';
-import { expiryJobs, leasesOf, upkeepJobs } from '../jobs.ts';
-import { createRewrap } from '../secrets/rewrap/worker.ts';
-import type { Base } from './base.ts';
+import { removeEndedProposals } from '../approvals/upkeep.ts';
+import { createHistoryRetention } from '../estate/retention.ts';
+import { defineLeases, expiryJobs, upkeepJobs } from '../jobs.ts';
+import { createRewrapWorker } from '../secrets/rewrap/worker.ts';
+import type { BaseContext } from './base.ts';
 import type { EstateFeature } from './estate.ts';
 
 /** Adds the jobs that trim the history, rewrap secrets and remove expired records. */
-export function addUpkeep(base: Base, { estate }: EstateFeature) {
+export function addMaintenanceFeature(base: BaseContext, { estate }: EstateFeature) {
   const { config, store, jobStore, kms, auditor, events, jobs } = base;
-  const retention = createRetention(
+  const retention = createHistoryRetention(
     {
       keepVersions: config.historyKeepVersions,
       keepDays: config.historyKeepDays,
@@ -19,13 +19,15 @@ export function addUpkeep(base: Base, { estate }: EstateFeature) {
       auditor,
       dateGuard: base.dateGuard,
       events,
-      lease: leasesOf(store, config).retention,
+      lease: defineLeases(store, config).retention,
       // Only log a failure, because MongoDB's role may predate the right to remove proposals.
       removeProposals: (beforeMs, signal): Promise<void> =>
-        removeEnded(estate, beforeMs, signal).catch((error) => events.jobFailed('trimHistory', error)),
+        removeEndedProposals(estate, beforeMs, signal).catch((error) =>
+          events.jobFailed('trimHistory', error),
+        ),
     },
   );
-  const rewrap = createRewrap(
+  const rewrap = createRewrapWorker(
     { perSecond: config.rewrapPerSecond, runMs: config.rewrapRunMs },
     { store, kms, auditor, events, wake: (): void => jobs.wake('rewrapValues') },
   );

@@ -1,11 +1,17 @@
 import { ColonnadeError, LIMITS, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
-import { AUTO_ENV, layeredKeys, mergeScopes, neededKeys, resolveScopes } from '@colonnade/merge';
+import { AUTO_ENV, mergeScopes, resolveScopes, selectNeededKeys, toLayeredKeys } from '@colonnade/merge';
 import { indexCollections } from '../estate/collection-index.ts';
-import { everyRow } from '../estate/estate.ts';
+import { iterateRows } from '../estate/estate.ts';
 import { pickSnapshot } from '../estate/read-snapshot.ts';
 import type { MinionKey } from '../minions/reach.ts';
-import { isGenerated, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
+import {
+  buildMinionSlot,
+  buildSharedSlot,
+  type GeneratedSlot,
+  isGenerated,
+  listRecipeSources,
+} from './slots.ts';
 
 type Store = Pick<
   EstateStore,
@@ -13,13 +19,13 @@ type Store = Pick<
 >;
 
 /** Yields all slots in groups: either the shared slots of one pillar, or the per-minion slots of a page of minions. */
-export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
+export async function* findAllSlots(store: Store): AsyncGenerator<GeneratedSlot[]> {
   let hasPerMinion = false;
-  for await (const pillar of everyRow((page) => store.listOutlines(page))) {
-    const sources = sourcesIn(pillar);
+  for await (const pillar of iterateRows((page) => store.listOutlines(page))) {
+    const sources = listRecipeSources(pillar);
     const shared = sources.filter(({ recipe }) => recipe.per === undefined);
     hasPerMinion ||= shared.length < sources.length;
-    if (sources.length > 0) yield shared.map(sharedSlot);
+    if (sources.length > 0) yield shared.map(buildSharedSlot);
   }
   if (!hasPerMinion) return;
   const find = await createSlotFinder(store);
@@ -35,11 +41,11 @@ export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
  * Yields the per-minion slots of these minions in groups. An unregistered minion has none.
  * @param neededNames names of `generated/ID` pillars to treat as needed
  */
-export async function* findSlotsOf(
+export async function* findMinionSlots(
   store: Store,
   minions: readonly MinionKey[],
   neededNames?: readonly string[],
-): AsyncGenerator<Slot[]> {
+): AsyncGenerator<GeneratedSlot[]> {
   const find = await createSlotFinder(store);
   for (let offset = 0; offset < minions.length; offset += LIMITS.batchPillars) {
     const snapshot = await pickSnapshot(store, {
@@ -51,12 +57,17 @@ export async function* findSlotsOf(
 }
 
 /** Finds the generated values, among one minion's pillars, whose recipe no longer applies to that minion. */
-export async function findOrphans(store: Store, pillars: readonly PillarRecord[]): Promise<PillarRecord[]> {
+export async function findOrphanedValues(
+  store: Store,
+  pillars: readonly PillarRecord[],
+): Promise<PillarRecord[]> {
   const generated = pillars.filter(isGenerated);
   const env = parseEnv(generated[0]?.pillarenv ?? '');
   if (env.kind !== 'minion') return [];
   const names = generated.map(({ name }) => name);
-  const slots = await Array.fromAsync(findSlotsOf(store, [{ master: env.master, id: env.minionId }], names));
+  const slots = await Array.fromAsync(
+    findMinionSlots(store, [{ master: env.master, id: env.minionId }], names),
+  );
   const used = new Set(slots.flat().map(({ place }) => place.name));
   return generated.filter(({ name }) => !used.has(name));
 }
@@ -91,7 +102,10 @@ async function createSlotFinder(store: Store) {
   };
   const getPillars = (scope: string) => scopes.get(scope)?.pillars ?? [];
 
-  return async (minions: readonly MinionRecord[], neededNames?: readonly string[]): Promise<Slot[]> => {
+  return async (
+    minions: readonly MinionRecord[],
+    neededNames?: readonly string[],
+  ): Promise<GeneratedSlot[]> => {
     const entries = minions.map((minion) => ({ minion, views: listViews(minion) }));
     const unread = [...new Set(entries.flatMap(({ views }) => views.flat()))].filter(
       (scope) => !scopes.has(scope),
@@ -103,7 +117,7 @@ async function createSlotFinder(store: Store) {
       const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
       const ownPillars = scopes.get(ownScope)?.byName ?? new Map();
       // An import can copy a recipe along with its ID. The most specific copy wins.
-      const candidates = sources.map((source) => ownSlot(source, minion, ownPillars));
+      const candidates = sources.map((source) => buildMinionSlot(source, minion, ownPillars));
       const slots = [...new Map(candidates.map((slot) => [slot.place.name, slot])).values()];
       const hasOtherLayer = ({ name, pid }: PillarRecord) =>
         views.flat().some((scope) =>
@@ -130,14 +144,14 @@ function indexScope(pillars: readonly PillarRecord[]) {
   return {
     pillars,
     byName: Map.groupBy(pillars, ({ name }) => name),
-    sources: pillars.flatMap(sourcesIn).filter(({ recipe }) => recipe.per === 'minion'),
+    sources: pillars.flatMap(listRecipeSources).filter(({ recipe }) => recipe.per === 'minion'),
   };
 }
 
 /** Returns the names that a merge of these scopes refers to, or none if the merge fails. */
 function listNeededNames(scopes: readonly string[], getPillars: (scope: string) => readonly PillarRecord[]) {
   try {
-    return neededKeys(layeredKeys(mergeScopes(scopes, getPillars)))
+    return selectNeededKeys(toLayeredKeys(mergeScopes(scopes, getPillars)))
       .flatMap(({ layers }) => layers)
       .flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])]);
   } catch (error) {

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withState } from '@colonnade/value/outline';
+import { buildGenerateMarker } from '@colonnade/value/outline';
 import { createFutureSchedule } from './future-values.ts';
-import type { Slot } from './slots.ts';
+import type { GeneratedSlot } from './slots.ts';
 
 const DAY_MS = 86_400_000;
-const buildSlot = (day: number, recipe: object): Slot =>
-  ({ held: withState({}, { made_at: new Date(day * DAY_MS).toISOString() }), source: { recipe } }) as Slot;
+const buildSlot = (day: number, recipe: object): GeneratedSlot =>
+  ({
+    held: buildGenerateMarker({}, { made_at: new Date(day * DAY_MS).toISOString() }),
+    source: { recipe },
+  }) as GeneratedSlot;
 
 test('a password from the future is due within one period, on the same day after a restart', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });

@@ -1,9 +1,9 @@
-import { durationMs } from '@colonnade/contracts';
+import { parseDurationMs } from '@colonnade/contracts';
 import type { DateWatch } from '@colonnade/service-kit/date-guard';
-import { type Slot, timeIn } from './slots.ts';
+import { type GeneratedSlot, getMarkerTimeMs } from './slots.ts';
 
 /** Returns when a value that was made in the future is due, or Infinity for any other value. */
-export type FutureSchedule = (slot: Slot) => number;
+export type FutureSchedule = (slot: GeneratedSlot) => number;
 
 /** Certificates are backdated by this much, so a smaller lead is harmless. */
 export const HARMLESS_LEAD_MS = 300_000;
@@ -17,7 +17,7 @@ export function createFutureSchedule(date: Pick<DateWatch, 'isSetBack'>): Future
   /** When this process first saw each future `made_at`. */
   const firstSeenMs = new Map<number, number>();
   return ({ held, source: { recipe } }) => {
-    const [nowMs, createdMs = 0] = [Date.now(), timeIn(held, 'made_at')];
+    const [nowMs, createdMs = 0] = [Date.now(), getMarkerTimeMs(held, 'made_at')];
     if (createdMs - nowMs <= HARMLESS_LEAD_MS) {
       firstSeenMs.delete(createdMs);
       return Infinity;
@@ -26,7 +26,7 @@ export function createFutureSchedule(date: Pick<DateWatch, 'isSetBack'>): Future
     if (recipe.every === undefined) return Infinity;
     const sinceMs = Math.min(firstSeenMs.get(createdMs) ?? nowMs, nowMs);
     firstSeenMs.set(createdMs, sinceMs);
-    const everyMs = durationMs(recipe.every);
+    const everyMs = parseDurationMs(recipe.every);
     return sinceMs + ((createdMs - sinceMs) % everyMs || everyMs);
   };
 }

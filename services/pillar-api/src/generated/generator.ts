@@ -1,25 +1,25 @@
 import { clipText, parseEnv, readOutline, type Vitals } from '@colonnade/contracts';
 import { type Mutation, splitMinionKey } from '@colonnade/estate-store';
-import { backoffMs } from '@colonnade/service-kit/backoff';
+import { computeBackoffMs } from '@colonnade/service-kit/backoff';
 import type { DateWatch } from '@colonnade/service-kit/date-guard';
-import type { Round } from '@colonnade/service-kit/jobs';
-import { markersIn, recipeOf } from '@colonnade/value/outline';
+import type { JobRound } from '@colonnade/service-kit/jobs';
+import { getRecipe, listMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
-import { keyOf, type MinionKey, withAllBelow } from '../minions/reach.ts';
-import { findAllSlots, findSlotsOf } from './find.ts';
+import { formatMinionKey, includeDescendants, type MinionKey } from '../minions/reach.ts';
+import { findAllSlots, findMinionSlots } from './find.ts';
 import { createFutureSchedule, HARMLESS_LEAD_MS } from './future-values.ts';
-import { type Pass, type PassParts, runPass } from './pass.ts';
-import { scheduledMs } from './slots.ts';
+import { type GeneratorPass, type GeneratorPassDeps, runGeneratorPass } from './pass.ts';
+import { computeScheduledMs } from './slots.ts';
 
 /** Decides when this process looks for generated values that are missing or due. */
-export type Generator = {
+export type ValueGenerator = {
   /** Call this after each write to the estate. */
   notice(mutations: readonly Mutation[]): void;
   /** Requests a pass over the whole estate. */
   ask(): void;
   isDue(): Promise<boolean>;
   /** Runs one round of the job while the lease is held. */
-  run(round: Round): Promise<void>;
+  run(round: JobRound): Promise<void>;
   /** Returns the results of this process's last pass over the whole estate. */
   lastPass(): Vitals['generated'];
 };
@@ -39,11 +39,11 @@ const EXAMPLE_CHARS = 600;
 /** Returns the date at which the monotonic clock was zero, which changes only when the date is set. */
 const readOrigin = (): number => Date.now() - performance.now();
 
-export function createGenerator(
+export function createValueGenerator(
   store: Estate['store'],
-  deps: PassParts,
+  deps: GeneratorPassDeps,
   date: Pick<DateWatch, 'isSetBack'>,
-): Generator {
+): ValueGenerator {
   const futureDueMs = createFutureSchedule(date);
   /** Minions whose memberships have changed, as `master/id`. */
   const minions = new Set<string>();
@@ -58,7 +58,7 @@ export function createGenerator(
   let originMs = readOrigin();
   let failedPasses = 0;
   let requestCount = 0;
-  let lastPass: Pass | undefined;
+  let lastPass: GeneratorPass | undefined;
   let lastAtMs: number | undefined;
   const scheduleAt = (atMs: number): void => {
     requestCount += 1;
@@ -90,15 +90,15 @@ export function createGenerator(
   const handleMutation = (mutation: Mutation): void => {
     const fields = 'record' in mutation ? mutation.record : mutation;
     if (mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled') {
-      minions.add(keyOf(fields as MinionKey));
+      minions.add(formatMinionKey(fields as MinionKey));
       requestCount += 1;
     }
     const outline = 'value' in fields ? readOutline(fields.value) : undefined;
-    const recipes = markersIn(outline?.value ?? null).filter(({ tag }) => tag === '!generate');
+    const recipes = listMarkers(outline?.value ?? null).filter(({ tag }) => tag === '!generate');
     for (const { marker } of recipes) {
-      const { per, every, type } = recipeOf(marker);
+      const { per, every, type } = getRecipe(marker);
       if (per === undefined && mutation.kind !== 'pillar.restore')
-        scheduleAt(scheduledMs(marker, every as string));
+        scheduleAt(computeScheduledMs(marker, every as string));
       // The health check learns of CAs from a full pass.
       else if (type === 'certificate') scheduleAt(0);
       else scheduleForMutation(mutation);
@@ -110,10 +110,10 @@ export function createGenerator(
     if (canExtendRecipe && lastPass?.hasRecipes) scheduleForMutation(mutation);
   };
 
-  const runFullPass = async (round: Round): Promise<void> => {
+  const runFullPass = async (round: JobRound): Promise<void> => {
     resetSchedule();
     const startedMs = performance.now();
-    lastPass = await runPass(findAllSlots(store), deps, round, futureDueMs);
+    lastPass = await runGeneratorPass(findAllSlots(store), deps, round, futureDueMs);
     lastAtMs = performance.now();
     const searchMs = lastAtMs - startedMs - lastPass.makingMs;
     // A search that took this long was frozen, not busy.
@@ -121,9 +121,9 @@ export function createGenerator(
     failedPasses = lastPass.isUnfinished ? failedPasses + 1 : 0;
     scheduleAt(lastPass.nextMs);
     if (lastPass.isUnfinished)
-      nextPassAtMs = Math.min(nextPassAtMs, lastAtMs + backoffMs(failedPasses, RETRY));
+      nextPassAtMs = Math.min(nextPassAtMs, lastAtMs + computeBackoffMs(failedPasses, RETRY));
   };
-  const runMinionPass = async (round: Round): Promise<void> => {
+  const runMinionPass = async (round: JobRound): Promise<void> => {
     const [changed, writtenPids] = [new Set(minions), [...pids]];
     minions.clear();
     pids.clear();
@@ -132,8 +132,8 @@ export function createGenerator(
       if (keys === undefined) scheduleAt(0);
       for (const key of keys ?? []) changed.add(key);
     }
-    const pass = await runPass(
-      findSlotsOf(store, Array.from(changed, splitMinionKey)),
+    const pass = await runGeneratorPass(
+      findMinionSlots(store, Array.from(changed, splitMinionKey)),
       deps,
       round,
       futureDueMs,
@@ -170,7 +170,7 @@ export function createGenerator(
   };
 }
 
-function summarize(pass: Pass | undefined, ageMs: number): Vitals['generated'] {
+function summarize(pass: GeneratorPass | undefined, ageMs: number): Vitals['generated'] {
   const overdue = [...(pass?.overdue ?? [])].sort(([, a], [, b]) => Number(b.isUrgent) - Number(a.isUrgent));
   return {
     age_ms: Math.round(ageMs),
@@ -193,7 +193,9 @@ function getSingleScopePid(mutation: Mutation): string | undefined {
 /** Returns the minions that have a pillar's scope, even if it is deleted, or undefined if any minion may. */
 async function findReceivers(store: Estate['store'], pid: string): Promise<readonly string[] | undefined> {
   const env = parseEnv((await store.getVersion(pid))?.pillarenv ?? '');
-  if (env.kind === 'minion') return [keyOf({ master: env.master, id: env.minionId })];
+  if (env.kind === 'minion') return [formatMinionKey({ master: env.master, id: env.minionId })];
   if (env.kind !== 'collection') return undefined;
-  return await store.pickMinionKeys({ collections: [...(await withAllBelow(store, [env.collectionId]))] });
+  return await store.pickMinionKeys({
+    collections: [...(await includeDescendants(store, [env.collectionId]))],
+  });
 }

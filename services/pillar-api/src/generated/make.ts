@@ -1,31 +1,42 @@
 import { randomUUID } from 'node:crypto';
 import type { Auditor } from '@colonnade/audit';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type ErrorCode,
+  getSealedPart,
   joinOutline,
   type Outline,
   readOutline,
-  sealedPart,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
-import { mapMarkers, recipeOf, sealedIn, stateOf, withState } from '@colonnade/value/outline';
+import { orderedEntries, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
+import {
+  buildGenerateMarker,
+  getGeneratedState,
+  getRecipe,
+  listSealedFields,
+  mapMarkers,
+} from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
-import { actorNamed, GENERATOR } from '../estate/pipeline-types.ts';
-import { PROBLEMS } from '../http/problem.ts';
-import type { Kms, PlacedChange } from '../kms/kms.ts';
-import { changeState, fillMade, recipeAt, retireValue } from '../secrets/outlines/made.ts';
+import { createNamedActor, GENERATOR_AUTHOR } from '../estate/pipeline-types.ts';
+import { HTTP_PROBLEMS } from '../http/problem.ts';
+import type { Kms, PillarFieldsChange } from '../kms/kms.ts';
+import {
+  fillGeneratedValues,
+  resolveRecipeForScope,
+  retireGeneratedValue,
+  updateMarkerState,
+} from '../secrets/outlines/made.ts';
 import { checkStoredSize } from '../secrets/outlines/plan.ts';
-import { refuseTakenNames } from './protected-names.ts';
-import { isMadeBefore, type Slot } from './slots.ts';
+import { findCertificateRefusals } from './protected-names.ts';
+import { type GeneratedSlot, isGeneratedBefore } from './slots.ts';
 
-export type MakeParts = { estate: Pick<Estate, 'submit' | 'store'>; kms: Pick<Kms, 'tryChangeFields'> };
+export type GenerateDeps = { estate: Pick<Estate, 'submit' | 'store'>; kms: Pick<Kms, 'tryChangeFields'> };
 
 /** The slots that got no new value, and why. */
-export type Failures = Map<Slot, ColonnadeError>;
+export type SlotFailures = Map<GeneratedSlot, ColonnadeError>;
 
 /** These codes mean that another writer got there first, or that the pillar or its minion is gone. */
 const RACE_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -35,18 +46,18 @@ const RACE_CODES: ReadonlySet<ErrorCode> = new Set([
   'unknown_minion',
 ]);
 
-export function isRaced({ code }: ColonnadeError): boolean {
+export function isRaceError({ code }: ColonnadeError): boolean {
   return RACE_CODES.has(code);
 }
 
 /** A pending change to one pillar, whose `markers` have no values yet. */
 type PendingChange = {
-  slots: [Slot, ...Slot[]];
+  slots: [GeneratedSlot, ...GeneratedSlot[]];
   outline: Outline;
   markers: ValueObject[];
-  change: PlacedChange;
+  change: PillarFieldsChange;
 };
-type Draft = { slots: readonly Slot[]; mutation: Mutation };
+type Draft = { slots: readonly GeneratedSlot[]; mutation: Mutation };
 
 /**
  * Generates a new value for each slot in one transaction. The store rejects a pillar that another writer has created or
@@ -54,10 +65,14 @@ type Draft = { slots: readonly Slot[]; mutation: Mutation };
  * @param slots must span at most LIMITS.batchPillars pillars
  * @throws ColonnadeError if crypto-kms or the store does not respond
  */
-async function generateValues(deps: MakeParts, slots: readonly Slot[], call: Call): Promise<Failures> {
-  const failures: Failures = await refuseTakenNames(deps.estate.store, slots);
+async function generateValues(
+  deps: GenerateDeps,
+  slots: readonly GeneratedSlot[],
+  call: CallContext,
+): Promise<SlotFailures> {
+  const failures: SlotFailures = await findCertificateRefusals(deps.estate.store, slots);
   const allowed = slots.filter((slot) => !failures.has(slot));
-  const fail = (failed: readonly Slot[], error: unknown): [] => {
+  const fail = (failed: readonly GeneratedSlot[], error: unknown): [] => {
     if (!(error instanceof ColonnadeError)) throw error;
     for (const slot of failed) failures.set(slot, error);
     return [];
@@ -88,7 +103,7 @@ async function generateValues(deps: MakeParts, slots: readonly Slot[], call: Cal
       const preloaded = batch.flatMap(({ slots: [slot] }) => slot?.stored ?? []);
       await deps.estate.submit({
         door: 'automatic',
-        actor: actorNamed(GENERATOR),
+        actor: createNamedActor(GENERATOR_AUTHOR),
         mutations,
         known: preloaded,
       });
@@ -107,13 +122,13 @@ async function generateValues(deps: MakeParts, slots: readonly Slot[], call: Cal
  * Builds the mutation that gives one slot a new value.
  * @throws ColonnadeError from crypto-kms, or `conflict` for a protected minion's certificate name
  */
-export async function draftValue(
-  { estate, kms }: MakeParts,
-  slot: Slot,
+export async function draftGeneratedValue(
+  { estate, kms }: GenerateDeps,
+  slot: GeneratedSlot,
   dropsPrevious: boolean,
-  call: Call,
+  call: CallContext,
 ): Promise<Mutation> {
-  const refusal = (await refuseTakenNames(estate.store, [slot])).get(slot);
+  const refusal = (await findCertificateRefusals(estate.store, [slot])).get(slot);
   if (refusal !== undefined) throw refusal;
   const pending = buildPendingChange([slot], dropsPrevious);
   const [result] = await kms.tryChangeFields([pending.change], call);
@@ -126,21 +141,21 @@ export async function draftValue(
  * @param user the user to name in those records
  */
 export async function generateAudited(
-  deps: MakeParts & { auditor: Auditor },
-  slots: readonly Slot[],
-  call: Call,
-  user = GENERATOR,
-): Promise<Failures> {
+  deps: GenerateDeps & { auditor: Auditor },
+  slots: readonly GeneratedSlot[],
+  call: CallContext,
+  user = GENERATOR_AUTHOR,
+): Promise<SlotFailures> {
   const span = deps.auditor.begin({
     verb: 'generate',
     requestURI: '/pillars',
-    user: { username: user, groups: [GENERATOR] },
+    user: { username: user, groups: [GENERATOR_AUTHOR] },
     objectRef: { resource: 'pillars', subresource: 'generated' },
   });
   await span.received();
   const failures = await generateValues(deps, slots, call).catch(async (error) => {
     const { code } = toColonnadeError(error);
-    await span.complete({ code: PROBLEMS[code].status, reason: code });
+    await span.complete({ code: HTTP_PROBLEMS[code].status, reason: code });
     throw error;
   });
   const annotations = {
@@ -156,27 +171,31 @@ function buildPendingChange(slots: PendingChange['slots'], dropsPrevious: boolea
   const isPerMinion = source.recipe.per === 'minion';
   const markers = slots.map((slot) =>
     isPerMinion
-      ? retireValue(buildMinionMarker(slot), dropsPrevious || isMadeBefore(slot, 'dropped_at'))
-      : retireValue(slot.source.marker, dropsPrevious),
+      ? retireGeneratedValue(buildMinionMarker(slot), dropsPrevious || isGeneratedBefore(slot, 'dropped_at'))
+      : retireGeneratedValue(slot.source.marker, dropsPrevious),
   );
   const { value: before, hidden } = readOutline(source.pillar.value) as Outline;
   const emptied = new Map(slots.map((slot, i) => [slot.source.marker, markers[i]]));
   const outline = isPerMinion
     ? { value: markers[0] ?? null, hidden: true, generated: true }
     : { value: mapMarkers(before, ({ marker }) => emptied.get(marker) ?? marker), hidden };
-  const ids = [...new Set(sealedIn(outline.value).map(({ id }) => id))];
-  const keep = stored === undefined || ids.length === 0 ? undefined : { enc: sealedPart(stored.value), ids };
-  const generate = slots.map((slot) => recipeAt(slot.source.recipe, place));
+  const ids = [...new Set(listSealedFields(outline.value).map(({ id }) => id))];
+  const keep =
+    stored === undefined || ids.length === 0 ? undefined : { enc: getSealedPart(stored.value), ids };
+  const generate = slots.map((slot) => resolveRecipeForScope(slot.source.recipe, place));
   return { slots, outline, markers, change: { context: place, keep, set: [], generate } };
 }
 
 /**
  * Builds the marker for a minion's own pillar from the current recipe (without `per`) and the minion's current value.
  */
-function buildMinionMarker({ source: { marker }, held }: Slot): ValueObject {
-  const recipe = objectOf(entriesOf(recipeOf(marker)).filter(([option]) => option !== 'per'));
-  const { id, rotated_at } = stateOf(marker) ?? {};
-  return changeState(withState(recipe, (held && stateOf(held)) ?? {}), { id, rotated_at });
+function buildMinionMarker({ source: { marker }, held }: GeneratedSlot): ValueObject {
+  const recipe = toOrderedObject(orderedEntries(getRecipe(marker)).filter(([option]) => option !== 'per'));
+  const { id, rotated_at } = getGeneratedState(marker) ?? {};
+  return updateMarkerState(buildGenerateMarker(recipe, (held && getGeneratedState(held)) ?? {}), {
+    id,
+    rotated_at,
+  });
 }
 
 function buildDraft(
@@ -184,7 +203,7 @@ function buildDraft(
   { enc, made }: { enc: Value; made: Value[] },
 ): Draft {
   const [{ place, stored }] = slots;
-  const value = joinOutline(enc, { ...outline, value: fillMade(outline.value, markers, made) });
+  const value = joinOutline(enc, { ...outline, value: fillGeneratedValues(outline.value, markers, made) });
   checkStoredSize(value);
   if (stored === undefined) {
     const record = { ...place, pid: randomUUID(), value, isSecret: true };

@@ -1,21 +1,21 @@
 // A host is often deleted because it was compromised, so its successor must not get the values that were stolen.
-import { type Call, joinOutline, parseEnv, readOutline } from '@colonnade/contracts';
+import { type CallContext, joinOutline, parseEnv, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import {
+  describeFieldPath,
   type FoundMarker,
+  getGeneratedState,
+  listMarkers,
+  listSealedFields,
   mapMarkers,
-  markersIn,
-  sealedIn,
-  showPath,
-  stateOf,
-  withoutState,
+  stripGeneratedState,
 } from '@colonnade/value/outline';
 import type { Kms } from '../kms/kms.ts';
-import { keyOf } from '../minions/reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 import { planOutline } from '../secrets/outlines/plan.ts';
 import { sealFields } from '../secrets/outlines/write.ts';
-import { timeIn } from './slots.ts';
+import { getMarkerTimeMs } from './slots.ts';
 
 export type OutlivedStore = Pick<EstateStore, 'readStates' | 'listVersions'>;
 type Pillar = Pick<PillarDraft, 'name' | 'pillarenv' | 'value'> & { pid?: string | undefined };
@@ -27,22 +27,22 @@ const VERSIONS_PER_PAGE = 50;
  * A value doesn't count if the pillar has held it since, which happens when another minion is renamed to that name.
  * @param inUse stored pillars, whose values don't count either
  */
-export async function findOutlived(
+export async function findOutlivedValues(
   store: OutlivedStore,
   pillar: Pillar,
   inUse: readonly PillarDraft[] = [],
 ): Promise<FoundMarker[]> {
   const env = parseEnv(pillar.pillarenv);
   if (env.kind !== 'minion') return [];
-  const generated = markersIn(readOutline(pillar.value)?.value ?? null).filter(
-    ({ tag, marker }) => tag === '!generate' && stateOf(marker)?.current !== undefined,
+  const generated = listMarkers(readOutline(pillar.value)?.value ?? null).filter(
+    ({ tag, marker }) => tag === '!generate' && getGeneratedState(marker)?.current !== undefined,
   );
   if (generated.length === 0) return [];
-  const states = await store.readStates('minions', keyOf({ master: env.master, id: env.minionId }));
+  const states = await store.readStates('minions', formatMinionKey({ master: env.master, id: env.minionId }));
   const deletion = states.findLast(({ end }) => end?.isDeleted)?.end;
   if (deletion === undefined) return [];
   let older = excludeValuesInUse(generated, inUse).filter(
-    ({ marker }) => (timeIn(marker, 'made_at') ?? 0) < deletion.atMs,
+    ({ marker }) => (getMarkerTimeMs(marker, 'made_at') ?? 0) < deletion.atMs,
   );
   for (let after = deletion.tick; pillar.pid !== undefined && older.length > 0; ) {
     const versions = await store.listVersions(pillar.pid, { after, limit: VERSIONS_PER_PAGE });
@@ -61,30 +61,30 @@ function excludeValuesInUse(
   const usedIds = new Set(
     pillars.flatMap(({ value }) => readOutline(value)?.sealed ?? []).map(({ id }) => id),
   );
-  return generated.filter(({ marker }) => !sealedIn(marker).every(({ id }) => usedIds.has(id)));
+  return generated.filter(({ marker }) => !listSealedFields(marker).every(({ id }) => usedIds.has(id)));
 }
 
 /** Returns the outline with only the recipes of these values, so that `planOutline` generates them again. */
-export function forgetValues(outline: Value, generated: readonly FoundMarker[]): Value {
+export function clearGeneratedValues(outline: Value, generated: readonly FoundMarker[]): Value {
   const paths = new Set(generated.map(({ path }) => JSON.stringify(path)));
   return mapMarkers(outline, ({ path, marker }) =>
-    paths.has(JSON.stringify(path)) ? withoutState(marker) : marker,
+    paths.has(JSON.stringify(path)) ? stripGeneratedState(marker) : marker,
   );
 }
 
-export function warnOfOutlived(name: string, { path }: FoundMarker): string {
-  return `${showPath(path, name)} gets a new value, because its minion was deleted after the earlier one was generated`;
+export function describeOutlivedValue(name: string, { path }: FoundMarker): string {
+  return `${describeFieldPath(path, name)} gets a new value, because its minion was deleted after the earlier one was generated`;
 }
 
 /** Prepares a pillar from the history for a restore. `draft` has only the recipes of its outlived values. */
 export async function planRenewal(store: OutlivedStore, pillar: PillarDraft) {
-  const outlived = await findOutlived(store, pillar);
-  const warnings = outlived.map((marker) => warnOfOutlived(pillar.name, marker));
+  const outlived = await findOutlivedValues(store, pillar);
+  const warnings = outlived.map((marker) => describeOutlivedValue(pillar.name, marker));
   const stored = outlived.length === 0 ? undefined : readOutline(pillar.value);
   if (stored === undefined) return { draft: pillar, warnings };
-  const plan = planOutline(stored.value, forgetValues(stored.value, outlived));
+  const plan = planOutline(stored.value, clearGeneratedValues(stored.value, outlived));
   const draft = { ...pillar, value: joinOutline(pillar.value, { ...stored, value: plan.outline }) };
-  const generate = async (kms: Pick<Kms, 'changeFields'>, call: Call): Promise<PillarDraft> => {
+  const generate = async (kms: Pick<Kms, 'changeFields'>, call: CallContext): Promise<PillarDraft> => {
     const { enc, outline } = await sealFields(kms, pillar, pillar.value, plan, call);
     return { ...pillar, value: joinOutline(enc, { ...stored, value: outline }) };
   };

@@ -1,15 +1,21 @@
 import type { Auditor } from '@colonnade/audit';
 import { type Authority, ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
-import type { Round } from '@colonnade/service-kit/jobs';
+import type { JobRound } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../kms/kms.ts';
 import type { FutureSchedule } from './future-values.ts';
-import { type Failures, generateAudited, isRaced, type MakeParts } from './make.ts';
-import { dueAtMs, type Slot, showSlot, showSource, timeIn } from './slots.ts';
+import { type GenerateDeps, generateAudited, isRaceError, type SlotFailures } from './make.ts';
+import {
+  computeDueAtMs,
+  describeRecipeSource,
+  describeSlot,
+  type GeneratedSlot,
+  getMarkerTimeMs,
+} from './slots.ts';
 
-export type PassParts = MakeParts & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
+export type GeneratorPassDeps = GenerateDeps & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
 
 /** The values of one recipe that are due but could not be generated. */
-export type Overdue = {
+export type OverdueValues = {
   count: number;
   /** The first such value and its error. */
   example: string;
@@ -17,12 +23,12 @@ export type Overdue = {
   isUrgent: boolean;
 };
 
-export type Pass = {
+export type GeneratorPass = {
   hasRecipes: boolean;
   /** When the earliest of the remaining values is due, in epoch milliseconds. */
   nextMs: number;
   /** Keyed by the recipe's location. */
-  overdue: Map<string, Overdue>;
+  overdue: Map<string, OverdueValues>;
   /** Whether something failed or was changed concurrently. */
   isUnfinished: boolean;
   /** Empty unless the estate has certificates. */
@@ -39,13 +45,13 @@ const LIST_BUDGET_MS = 5000;
  * start over.
  * @throws ColonnadeError `unavailable` if the store cannot be read | `conflict` if the lease is lost
  */
-export async function runPass(
-  groups: AsyncIterable<Slot[]>,
-  deps: PassParts,
-  round: Round,
+export async function runGeneratorPass(
+  groups: AsyncIterable<GeneratedSlot[]>,
+  deps: GeneratorPassDeps,
+  round: JobRound,
   futureDueMs: FutureSchedule,
-): Promise<Pass> {
-  const pass: Pass = {
+): Promise<GeneratorPass> {
+  const pass: GeneratorPass = {
     hasRecipes: false,
     nextMs: Infinity,
     overdue: new Map(),
@@ -61,13 +67,13 @@ export async function runPass(
     pass.isUnfinished = true;
   };
   let listing: Promise<Authority[] | undefined> | undefined;
-  const fetchBundle = async ({ source: { recipe } }: Slot) => {
+  const fetchBundle = async ({ source: { recipe } }: GeneratedSlot) => {
     if (recipe.type !== 'certificate') return undefined;
     listing ??= deps.kms.listAuthorities(startCall(LIST_BUDGET_MS)).catch(recordOutage);
     pass.authorities = (await listing) ?? [];
     return pass.authorities.find(({ name }) => name === recipe.ca)?.bundle;
   };
-  const generateBatch = async (slots: readonly Slot[]): Promise<Failures> => {
+  const generateBatch = async (slots: readonly GeneratedSlot[]): Promise<SlotFailures> => {
     round.signal.throwIfAborted();
     round.checkLease();
     const startedMs = performance.now();
@@ -81,9 +87,9 @@ export async function runPass(
   for await (const slots of groups) {
     round.signal.throwIfAborted();
     pass.hasRecipes = true;
-    const due: Slot[] = [];
+    const due: GeneratedSlot[] = [];
     for (const slot of slots) {
-      const atMs = Math.min(dueAtMs(slot, await fetchBundle(slot)), futureDueMs(slot));
+      const atMs = Math.min(computeDueAtMs(slot, await fetchBundle(slot)), futureDueMs(slot));
       if (atMs <= Date.now()) due.push(slot);
       else pass.nextMs = Math.min(pass.nextMs, atMs);
     }
@@ -94,15 +100,16 @@ export async function runPass(
   return pass;
 }
 
-function recordFailure(pass: Pass, slot: Slot, error: ColonnadeError): void {
+function recordFailure(pass: GeneratorPass, slot: GeneratedSlot, error: ColonnadeError): void {
   pass.isUnfinished = true;
-  if (isRaced(error)) return;
-  const about = showSource(slot.source);
+  if (isRaceError(error)) return;
+  const about = describeRecipeSource(slot.source);
   const previous = pass.overdue.get(about);
-  const isUrgent = slot.held === undefined || (timeIn(slot.held, 'expires_at') ?? Infinity) <= Date.now();
+  const isUrgent =
+    slot.held === undefined || (getMarkerTimeMs(slot.held, 'expires_at') ?? Infinity) <= Date.now();
   pass.overdue.set(about, {
     count: (previous?.count ?? 0) + 1,
-    example: previous?.example ?? `${showSlot(slot)}: ${error.message}`,
+    example: previous?.example ?? `${describeSlot(slot)}: ${error.message}`,
     isUrgent: isUrgent || previous?.isUrgent === true,
   });
 }

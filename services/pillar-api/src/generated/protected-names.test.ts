@@ -5,7 +5,7 @@ import type { CollectionRecord, PillarRecord, ProtectionRecord } from '@colonnad
 import { fromPlain } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
 import { findTakenNames } from './protected-names.ts';
-import { certificatesIn } from './slots.ts';
+import { listCertificateRecipes } from './slots.ts';
 
 function buildCertificate(minionId: string, names: readonly string[]): PillarRecord {
   const outline = fromPlain({ '!generate': { type: 'certificate', ca: 'internal', names, state: {} } });
@@ -24,7 +24,7 @@ async function isTaken(reserved: string, requested: string): Promise<boolean> {
     protections: [{ id: 'prod', collection: 'prod', createdTick: 1 } as ProtectionRecord],
     collections: indexCollections([{ id: 'prod', name: 'prod', owner: 'ann' } as CollectionRecord]),
   };
-  const [source = assert.fail('no recipe')] = certificatesIn(buildCertificate('lab', [requested]));
+  const [source = assert.fail('no recipe')] = listCertificateRecipes(buildCertificate('lab', [requested]));
   const minion = { master: 'm', id: 'lab', collections: [] };
   return (await findTakenNames(store, fleet, [{ minion, source }])).size > 0;
 }

@@ -4,12 +4,12 @@ import { ColonnadeError, collectionEnv, minionEnv, minionTarget, parseEnv } from
 import type { EstateStore, MinionRecord, ProtectionRecord } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
 import { ValueError } from '@colonnade/value';
-import { parseText } from '@colonnade/value/outline';
+import { parseTextTemplate } from '@colonnade/value/outline';
 import { type CollectionIndex, indexCollections } from '../estate/collection-index.ts';
-import { everyRow } from '../estate/estate.ts';
-import { keyOf } from '../minions/reach.ts';
-import { recipeAt } from '../secrets/outlines/made.ts';
-import { certificatesIn, type Slot, type Source } from './slots.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { resolveRecipeForScope } from '../secrets/outlines/made.ts';
+import { type GeneratedSlot, listCertificateRecipes, type RecipeSource } from './slots.ts';
 
 type Store = Pick<
   EstateStore,
@@ -18,7 +18,7 @@ type Store = Pick<
 type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 
 /** A certificate that a minion is about to get. */
-export type Claim = { minion: Minion; source: Source };
+export type CertificateClaim = { minion: Minion; source: RecipeSource };
 
 /** The parts of the estate that decide who has which name. `changed` replaces stored minions, by `master/id`. */
 type Fleet = {
@@ -31,7 +31,7 @@ type Fleet = {
  * Finds the claims to a name that the same CA certifies for a protected minion. If both minions are protected, the
  * older protection keeps the name, so that a new protection can't bypass an existing one.
  */
-export async function findTakenNames<C extends Claim>(
+export async function findTakenNames<C extends CertificateClaim>(
   store: Store,
   fleet: Fleet,
   claims: readonly C[],
@@ -62,14 +62,14 @@ export async function findTakenNames<C extends Claim>(
 }
 
 /** Returns the per-minion certificates among these slots that must not be generated, and why. */
-export async function refuseTakenNames(
+export async function findCertificateRefusals(
   store: Store,
-  slots: readonly Slot[],
-): Promise<Map<Slot, ColonnadeError>> {
+  slots: readonly GeneratedSlot[],
+): Promise<Map<GeneratedSlot, ColonnadeError>> {
   const certificates = slots.filter(({ source }) => source.recipe.type === 'certificate');
   const protections = certificates.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return new Map();
-  const claims: (Claim & { slot: Slot })[] = [];
+  const claims: (CertificateClaim & { slot: GeneratedSlot })[] = [];
   for (const slot of certificates) {
     const env = parseEnv(slot.place.pillarenv);
     const minion = env.kind === 'minion' ? await store.getMinion(env.master, env.minionId) : undefined;
@@ -89,8 +89,8 @@ export async function refuseTakenNames(
  */
 async function createOwnNameLookup(store: Store, { tree }: CollectionIndex) {
   const pillars = await Array.fromAsync(
-    everyRow((page) => store.listOutlines(page)),
-    certificatesIn,
+    iterateRows((page) => store.listOutlines(page)),
+    listCertificateRecipes,
   );
   const byScope = Map.groupBy(pillars.flat(), ({ pillar }) => pillar.pillarenv);
   const envsByMaster = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
@@ -107,18 +107,18 @@ async function createOwnNameLookup(store: Store, { tree }: CollectionIndex) {
 }
 
 function isFromId(name: string): boolean {
-  return parseText(name).some((piece) => typeof piece !== 'string' && piece.keys[0] !== 'master');
+  return parseTextTemplate(name).some((piece) => typeof piece !== 'string' && piece.keys[0] !== 'master');
 }
 
 /** Returns a certificate's names as `CA/name`, in canonical form. A recipe with invalid names has none. */
 function listCertificateNames(
-  { minion, source: { recipe } }: Claim,
+  { minion, source: { recipe } }: CertificateClaim,
   shouldKeep = (_name: string) => true,
 ): string[] {
   if (recipe.type !== 'certificate') return [];
   try {
     const filteredRecipe = { ...recipe, ...(recipe.names && { names: recipe.names.filter(shouldKeep) }) };
-    const { names = [minion.id] } = recipeAt(
+    const { names = [minion.id] } = resolveRecipeForScope(
       filteredRecipe,
       minionTarget(minion.id, minion.master),
     ) as typeof recipe;
@@ -140,8 +140,8 @@ async function* iterateMembers(
   ids: ReadonlySet<string>,
   changed: Fleet['changed'] = new Map(),
 ) {
-  for await (const minion of everyRow((page) => store.listMinions({ collections: [...ids] }, page)))
-    if (!changed.has(keyOf(minion))) yield minion;
+  for await (const minion of iterateRows((page) => store.listMinions({ collections: [...ids] }, page)))
+    if (!changed.has(formatMinionKey(minion))) yield minion;
   for (const minion of changed.values()) if (minion !== undefined && isMember(ids, minion)) yield minion;
 }
 

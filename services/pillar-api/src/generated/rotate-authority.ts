@@ -1,15 +1,15 @@
-import { type Authority, type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
+import { type Authority, type CallContext, ColonnadeError, restartCall } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { type Estate, everyRow } from '../estate/estate.ts';
+import { type Estate, iterateRows } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
 import { findAllSlots } from './find.ts';
-import type { Generator } from './generator.ts';
-import { hasOtherBundle, type Slot, showSlot, sourcesIn } from './slots.ts';
+import type { ValueGenerator } from './generator.ts';
+import { describeSlot, type GeneratedSlot, hasOutdatedBundle, listRecipeSources } from './slots.ts';
 
-export type RotationParts = {
+export type RotationDeps = {
   estate: Estate;
   kms: Kms;
-  generator: Generator;
+  generator: ValueGenerator;
   config: { requestBudgetMs: number };
 };
 
@@ -18,9 +18,9 @@ export type RotationParts = {
  * @throws ColonnadeError `not_found` | `conflict`
  */
 export async function requireRotatable(
-  { estate, kms, generator }: RotationParts,
+  { estate, kms, generator }: RotationDeps,
   name: string,
-  call: Call,
+  call: CallContext,
 ): Promise<number> {
   const authority = (await kms.listAuthorities(call)).find((candidate) => candidate.name === name);
   if (authority === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
@@ -28,7 +28,7 @@ export async function requireRotatable(
   if (staleSlot === undefined) return authority.step;
   generator.ask();
   const advice = 'try again later; "colonnade health" shows certificates that cannot be issued';
-  throw new ColonnadeError('conflict', `the last step has not reached ${showSlot(staleSlot)}: ${advice}`);
+  throw new ColonnadeError('conflict', `the last step has not reached ${describeSlot(staleSlot)}: ${advice}`);
 }
 
 /**
@@ -36,10 +36,10 @@ export async function requireRotatable(
  * @throws ColonnadeError from crypto-kms
  */
 export async function rotateAuthority(
-  { kms, generator, config }: RotationParts,
+  { kms, generator, config }: RotationDeps,
   principal: Principal,
   current: { name: string; step: number },
-  call: Call,
+  call: CallContext,
 ): Promise<Authority> {
   // Restart the deadline, because in a large estate the preceding search can use it up.
   const next = await kms.rotateAuthority(principal, current, restartCall(config.requestBudgetMs, call));
@@ -50,8 +50,8 @@ export async function rotateAuthority(
 /** Finds the pillarenvs that contain a certificate recipe for this CA. */
 export async function findScopesOfAuthority(store: Estate['store'], name: string): Promise<string[]> {
   const scopes = new Set<string>();
-  for await (const pillar of everyRow((page) => store.listOutlines(page)))
-    if (sourcesIn(pillar).some(({ recipe }) => recipe.type === 'certificate' && recipe.ca === name))
+  for await (const pillar of iterateRows((page) => store.listOutlines(page)))
+    if (listRecipeSources(pillar).some(({ recipe }) => recipe.type === 'certificate' && recipe.ca === name))
       scopes.add(pillar.pillarenv);
   return [...scopes];
 }
@@ -61,9 +61,9 @@ export async function findScopesOfAuthority(store: Estate['store'], name: string
  * its peers.
  */
 async function findStaleCertificate(store: Estate['store'], { name, bundle }: Authority) {
-  const isBehind = (slot: Slot) => {
+  const isBehind = (slot: GeneratedSlot) => {
     const { recipe } = slot.source;
-    return recipe.type === 'certificate' && recipe.ca === name && hasOtherBundle(slot, bundle);
+    return recipe.type === 'certificate' && recipe.ca === name && hasOutdatedBundle(slot, bundle);
   };
   for await (const slots of findAllSlots(store)) {
     const staleSlot = slots.find(isBehind);

@@ -7,18 +7,24 @@ import {
   type Plan,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
-import { sealPlanned } from '../bulk/seal-batch.ts';
-import { createStaging, forEachBatch } from '../bulk/staging.ts';
-import { newValueOf, withFinalValue } from '../effects/mutated.ts';
-import type { Change, FileSecrets } from '../estate/pipeline-types.ts';
+import { sealPlannedRecords } from '../bulk/seal-batch.ts';
+import { createImportStaging, forEachBatch } from '../bulk/staging.ts';
+import { getNewValue, withFinalValue } from '../effects/mutated.ts';
+import type { ChangeRequest, FileSecrets } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { annotate, currentReason } from '../estate/reasons.ts';
+import { annotateAudit, getCurrentReason } from '../estate/reasons.ts';
 import { moveSecrets } from '../secrets/outlines/move.ts';
-import { gatherLocal } from './assemble.ts';
-import { summarizeSecrets, withSecrets } from './file-secrets.ts';
-import { type FileStep, type FilesPlan, type PlanAsk, type PlanParts, planFiles } from './plan.ts';
+import { gatherLocalFields } from './assemble.ts';
+import { addSecretsToReason, summarizeSecrets } from './file-secrets.ts';
+import {
+  type FileStep,
+  type FilesPlan,
+  type FilesPlanDeps,
+  type FilesPlanOptions,
+  planFiles,
+} from './plan.ts';
 
-type ApplyOptions = Omit<PlanAsk, 'repository'> & {
+type ApplyOptions = Omit<FilesPlanOptions, 'repository'> & {
   repository: RepositoryRecord;
   commit: string;
   confirm: string | undefined;
@@ -47,18 +53,18 @@ const ERROR_CODE_BY_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], E
  * in between.
  * @throws ColonnadeError for the plan's first problem; `precondition_failed` if the plan differs from the confirmed one
  */
-export async function applyFiles(deps: PlanParts, options: ApplyOptions): Promise<Plan> {
+export async function applyFiles(deps: FilesPlanDeps, options: ApplyOptions): Promise<Plan> {
   const { store } = deps.estate;
-  const reason = currentReason() ?? `Apply ${options.commit}`;
+  const reason = getCurrentReason() ?? `Apply ${options.commit}`;
   for (let attempt = 1; ; attempt += 1) {
     const plan = await planFiles(deps, options);
-    annotate({ [AUDIT_DIGEST]: plan.report.digest });
+    annotateAudit({ [AUDIT_DIGEST]: plan.report.digest });
     assertApplicable(plan.report, options.confirm);
     if (plan.steps.length === 0 && options.commit === options.repository.appliedCommit) return plan.report;
     const origins = plan.steps.flatMap((step) => step.origins ?? []);
     const secrets = summarizeSecrets(plan.report, origins);
-    const fullReason = withSecrets(reason, origins);
-    if (fullReason !== reason) annotate({ [AUDIT_REASON]: fullReason });
+    const fullReason = addSecretsToReason(reason, origins);
+    if (fullReason !== reason) annotateAudit({ [AUDIT_REASON]: fullReason });
     try {
       const applied = {
         repository: options.repository.id,
@@ -103,7 +109,7 @@ function createApplyError(code: ErrorCode, reason: string, options?: ErrorOption
 
 /** @returns the clock after the write */
 async function writePlan(
-  deps: PlanParts,
+  deps: FilesPlanDeps,
   { estate, steps, report, previewed }: FilesPlan,
   options: ApplyOptions,
   fileSecrets: FileSecrets | undefined,
@@ -117,10 +123,10 @@ async function writePlan(
       'forbidden',
       'even in an emergency, moving a secret needs the permission secret:reveal',
     );
-  const change: Change = needsProposal
+  const change: ChangeRequest = needsProposal
     ? { ...previewed.change, actor: { ...options.actor, way: 'propose' } }
     : previewed.change;
-  const staging = createStaging(deps, options.principal);
+  const staging = createImportStaging(deps, options.principal);
   try {
     const applied = {
       kind: 'repository.applied',
@@ -151,23 +157,23 @@ async function writePlan(
  * @param needsProposal whether the apply becomes a proposal, which leaves all moves to whoever applies it
  */
 async function assembleSecrets(
-  { estate: { store }, kms, newCall }: PlanParts,
+  { estate: { store }, kms, newCall }: FilesPlanDeps,
   { principal, actor }: ApplyOptions,
   step: FileStep,
   needsProposal: boolean,
 ): Promise<void> {
   const { planned, assembly } = step;
   if (assembly === undefined || planned.change === undefined) return;
-  await gatherLocal(kms, planned, assembly, newCall());
+  await gatherLocalFields(kms, planned, assembly, newCall());
   const { change } = planned;
   const move = assembly.move?.step;
   if (move === undefined) return;
   if (needsProposal) return void Object.assign(change, { deferred: move });
   if (move.sources.length === 0) return;
   // The moved fields are added to the sealed value, so staging must not seal it again.
-  await sealPlanned(kms, principal, [step], newCall);
+  await sealPlannedRecords(kms, principal, [step], newCall);
   planned.fields = undefined;
   const caller = { principal: actor.request?.principal ?? principal, call: newCall() };
-  const value = await moveSecrets({ store, kms }, caller, move, newValueOf(change));
+  const value = await moveSecrets({ store, kms }, caller, move, getNewValue(change));
   Object.assign(change, withFinalValue(change, value));
 }

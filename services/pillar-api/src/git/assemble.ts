@@ -1,48 +1,48 @@
 // Plans a pillar that moves, or that gets secrets from anywhere but its own stored value.
 import { randomUUID } from 'node:crypto';
-import { type Call, ENC_MARKER, isWholeSecret, joinOutline, pillarAad } from '@colonnade/contracts';
+import { type CallContext, ENC_MARKER, isWholeSecret, joinOutline, pillarAad } from '@colonnade/contracts';
 import type { ImportChange, PillarDraft, PillarRecord } from '@colonnade/estate-store';
-import { checkSent, requireOutlinePlace } from '@colonnade/merge';
+import { assertOutlineAllowed, assertValidOutline } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import {
+  canYieldSecret,
+  createMarker,
   findField,
+  formatFieldPath,
   GENERATED_PREFIX,
+  listMarkers,
+  listSealedFields,
   mapMarkers,
-  markerOf,
-  markersIn,
-  mayGiveSecret,
-  plainOf,
-  sealedIn,
-  writePath,
+  outlineToValue,
 } from '@colonnade/value/outline';
-import { reservedName } from '../bulk/plan-outline.ts';
-import type { Planned } from '../bulk/planned.ts';
+import { createReservedNameError } from '../bulk/plan-outline.ts';
+import type { PlannedRecord } from '../bulk/planned.ts';
 import type { Kms } from '../kms/kms.ts';
-import { isSecretReference, markerText } from '../pipeline/checks/places.ts';
-import { gatherFields } from '../secrets/outlines/move.ts';
+import { isSecretReference, toMarkerKey } from '../pipeline/checks/places.ts';
+import { combineSecretFields } from '../secrets/outlines/move.ts';
 import { planOutline } from '../secrets/outlines/plan.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
-import { secretOutline } from '../secrets/sealed-ids.ts';
-import { type Assembly, type Comparison, FieldError, type Origin } from './comparison.ts';
-import type { Moves } from './moves.ts';
-import type { PillarAsk } from './origins.ts';
-import { placeOf } from './owned-estate.ts';
+import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { type ComparisonContext, FieldError, type SecretAssembly, type SecretOrigin } from './comparison.ts';
+import type { ResolvedMoves } from './moves.ts';
+import type { PillarPlanRequest } from './origins.ts';
+import { toScopedPillarKey } from './owned-estate.ts';
 
 type Content = {
   value: Value;
   isSecret: boolean;
-  details: Partial<Planned>;
+  details: Partial<PlannedRecord>;
   sources: Map<PillarDraft, string[]>;
 };
 
 /** @throws ColonnadeError if the pillar is invalid, or the caller may not write it */
-export async function planAssembled(
-  { planning, mover, moves }: Comparison,
-  request: PillarAsk,
-  origins: readonly Origin[],
-): Promise<{ planned: Planned; assembly: Assembly }> {
+export async function planAssembledPillar(
+  { planning, mover, moves }: ComparisonContext,
+  request: PillarPlanRequest,
+  origins: readonly SecretOrigin[],
+): Promise<{ planned: PlannedRecord; assembly: SecretAssembly }> {
   const { file, place, found } = request;
-  if (place.name.startsWith(GENERATED_PREFIX)) throw reservedName();
+  if (place.name.startsWith(GENERATED_PREFIX)) throw createReservedNameError();
   const { value, isSecret, details, sources } =
     planWholeSecret(request, origins) ?? planFields(request, origins);
   const isHere = (pillar: PillarDraft) => pillarAad(pillar) === pillarAad(place);
@@ -51,7 +51,7 @@ export async function planAssembled(
     isHere(source) ? [] : { pid: source.pid, tick: (source as PillarRecord).tick, ids },
   );
   const isMoved = found !== undefined && !isHere(found);
-  const movesSecrets = (isMoved && mayGiveSecret(file.form)) || origins.some(({ op }) => op === 'move');
+  const movesSecrets = (isMoved && canYieldSecret(file.form)) || origins.some(({ op }) => op === 'move');
   const needsProposal = !(foreign.length > 0 ? mover.mayDecrypt : mover.mayPlace);
   const move = movesSecrets
     ? ({
@@ -66,7 +66,7 @@ export async function planAssembled(
   const record = { pid, ...place, value, isSecret };
   await planning.check({ kind: 'pillar', id: pid, before: found, after: record, deferred: move?.step });
   const change = toImportChange(record, found, deletion?.newestTick);
-  const planned: Planned = {
+  const planned: PlannedRecord = {
     kind: 'pillar',
     key: `${place.pillarenv} ${place.name}`,
     stored: found,
@@ -80,15 +80,19 @@ export async function planAssembled(
 }
 
 /** Lists the secrets that `moved` gives another path, and the references that move along with them. */
-function listCarried(moves: Moves, file: PillarAsk['file'], origins: readonly Origin[]): [string, string][] {
+function listCarried(
+  moves: ResolvedMoves,
+  file: PillarPlanRequest['file'],
+  origins: readonly SecretOrigin[],
+): [string, string][] {
   const secrets = origins.filter(({ op }) => op === 'move').map(({ at, marker }) => ({ ...at, marker }));
-  const references = (moves.fields.get(placeOf(file.scope, file.name)) ?? []).flatMap(
+  const references = (moves.fields.get(toScopedPillarKey(file.scope, file.name)) ?? []).flatMap(
     ({ source, from, to }) =>
-      markersIn(findField(secretOutline(source.pillar), from)?.value ?? null)
+      listMarkers(findField(getSecretOutline(source.pillar), from)?.value ?? null)
         .filter(isSecretReference)
         .map(({ path, marker }) => ({ path: [...to, ...path], marker })),
   );
-  return [...secrets, ...references].map(({ path, marker }) => [writePath(path), markerText(marker)]);
+  return [...secrets, ...references].map(({ path, marker }) => [formatFieldPath(path), toMarkerKey(marker)]);
 }
 
 function toImportChange(
@@ -108,7 +112,10 @@ function toImportChange(
 }
 
 /** Returns undefined unless the secret is encrypted as a whole. Converting between the two forms needs its plaintext. */
-function planWholeSecret({ file, found }: PillarAsk, origins: readonly Origin[]): Content | undefined {
+function planWholeSecret(
+  { file, found }: PillarPlanRequest,
+  origins: readonly SecretOrigin[],
+): Content | undefined {
   const origin = origins.find(({ source }) => isWholeSecret(source));
   if (origin === undefined && (found === undefined || !isWholeSecret(found))) return undefined;
   const isCompatible = origin?.op !== 'move' && !file.hidden && (found === undefined || isWholeSecret(found));
@@ -120,23 +127,26 @@ function planWholeSecret({ file, found }: PillarAsk, origins: readonly Origin[])
   return { value: origin.source.value, isSecret: true, details: {}, sources: new Map([[origin.source, []]]) };
 }
 
-function planFields({ file: { form, hidden }, place }: PillarAsk, origins: readonly Origin[]): Content {
-  checkSent(form);
-  const byPath = new Map(origins.map(({ at, marker }) => [writePath(at.path), marker]));
+function planFields(
+  { file: { form, hidden }, place }: PillarPlanRequest,
+  origins: readonly SecretOrigin[],
+): Content {
+  assertValidOutline(form);
+  const byPath = new Map(origins.map(({ at, marker }) => [formatFieldPath(at.path), marker]));
   const plan = planOutline(
     form,
-    mapMarkers(form, ({ path }) => byPath.get(writePath(path)) ?? null),
+    mapMarkers(form, ({ path }) => byPath.get(formatFieldPath(path)) ?? null),
   );
   const sources: Content['sources'] = new Map();
-  const plain = hidden ? undefined : plainOf(plan.outline);
+  const plain = hidden ? undefined : outlineToValue(plan.outline);
   if (plain !== undefined) {
     checkPlainValue(plain);
     return { value: plain, isSecret: false, details: {}, sources };
   }
-  requireOutlinePlace(place);
-  const neededIds = new Set(sealedIn(plan.outline).map(({ id }) => id));
+  assertOutlineAllowed(place);
+  const neededIds = new Set(listSealedFields(plan.outline).map(({ id }) => id));
   for (const { source, marker } of origins)
-    for (const { id } of sealedIn(marker))
+    for (const { id } of listSealedFields(marker))
       if (neededIds.delete(id)) sources.set(source, [...(sources.get(source) ?? []), id]);
   const value = joinOutline({ [ENC_MARKER]: null }, { value: plan.outline, hidden });
   const fields = { context: place, stored: undefined, plan, hidden };
@@ -147,14 +157,14 @@ function planFields({ file: { form, hidden }, place }: PillarAsk, origins: reado
  * Gives a planned pillar the fields that need no grant, as the stored value that sealing starts from.
  * @throws ColonnadeError from crypto-kms
  */
-export async function gatherLocal(
+export async function gatherLocalFields(
   kms: Kms,
-  { fields }: Planned,
-  { local }: Assembly,
-  call: Call,
+  { fields }: PlannedRecord,
+  { local }: SecretAssembly,
+  call: CallContext,
 ): Promise<void> {
   if (fields === undefined) return;
-  const enc = await gatherFields(kms, fields.context, local, call);
-  const value = local.flatMap(({ ids }) => ids.map((id) => markerOf('!sealed', id)));
+  const enc = await combineSecretFields(kms, fields.context, local, call);
+  const value = local.flatMap(({ ids }) => ids.map((id) => createMarker('!sealed', id)));
   fields.stored = enc && joinOutline(enc, { value, hidden: fields.hidden });
 }

@@ -5,15 +5,15 @@ import {
   type ProposalRow,
   SECRET_MASK,
 } from '@colonnade/contracts';
-import { canonicalBytes, type Value } from '@colonnade/value';
-import { isMarker, markersIn, writePath, writeReference } from '@colonnade/value/outline';
-import { stepsOf } from '../effects/rows.ts';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
+import { formatFieldPath, formatReference, isMarker, listMarkers } from '@colonnade/value/outline';
+import { pointerToSteps } from '../effects/rows.ts';
 import { diffValues } from '../history/diff.ts';
 
 // Formats record changes for plans and proposals.
 
 /** A record in its file form. `before` is undefined for a new record, and `after` for a deleted one. */
-export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
+export type ComparedRecord = Pick<ChangeRow, 'kind' | 'scope'> & {
   /** The name of the pillar. For a schema, the name of the pillar that it checks. */
   name?: string | undefined;
   before: Value | undefined;
@@ -25,13 +25,16 @@ export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
 const SECRET_TAGS = new Set(['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text']);
 
 /** Returns the rows that fit in a response, with deletions and secrets first. */
-export function showRows(rows: readonly ProposalRow[]): { changes: ProposalRow[]; changes_more: number } {
+export function limitChangeRows(rows: readonly ProposalRow[]): {
+  changes: ProposalRow[];
+  changes_more: number;
+} {
   const rank = ({ op, secret }: ChangeRow) => (op === 'delete' ? 0 : secret ? 1 : 2);
   const topRows = rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, LIMITS.diffChanges);
   return { changes: dropOversizedValues(topRows), changes_more: rows.length - topRows.length };
 }
 
-export function opOf({
+export function getChangeOp({
   before,
   after,
 }: {
@@ -41,13 +44,13 @@ export function opOf({
   return before === undefined ? 'create' : after === undefined ? 'delete' : 'update';
 }
 
-export function changeRows({ kind, scope, name, before, after, hidden }: Compared): ChangeRow[] {
+export function buildChangeRows({ kind, scope, name, before, after, hidden }: ComparedRecord): ChangeRow[] {
   const buildRow = (path: string, sides: Pick<ChangeRow, 'before' | 'after'>): ChangeRow => {
     const [hadSecret, hasSecret] = [containsSecret(sides.before), containsSecret(sides.after)];
     // Mask the old value, since it may be the one that is becoming secret.
     const maskedBefore = hasSecret && !hadSecret && sides.before !== undefined ? SECRET_MASK : sides.before;
     return {
-      op: opOf(sides),
+      op: getChangeOp(sides),
       kind,
       scope,
       path,
@@ -57,9 +60,9 @@ export function changeRows({ kind, scope, name, before, after, hidden }: Compare
     };
   };
   const formatPath = (pointer: string) => {
-    const steps = stepsOf(pointer, before);
-    if (name === undefined) return writePath(steps);
-    return (kind === 'schema' ? 'schemas:' : '') + writeReference(name, steps);
+    const steps = pointerToSteps(pointer, before);
+    if (name === undefined) return formatFieldPath(steps);
+    return (kind === 'schema' ? 'schemas:' : '') + formatReference(name, steps);
   };
   if (kind === 'minion') return [buildRow('collections', { before, after })];
   if (before === undefined || after === undefined) return [buildRow(formatPath(''), { before, after })];
@@ -80,11 +83,11 @@ export function changeRows({ kind, scope, name, before, after, hidden }: Compare
 /**
  * Returns the row that says where a pillar comes from. Released clients reject any other `op`, so the path names the move.
  */
-export function moveRow(
-  { kind, scope, name = '', before }: Compared,
+export function buildMoveRow(
+  { kind, scope, name = '', before }: ComparedRecord,
   from: { scope: string; name: string },
 ): ProposalRow {
-  const path = `${writeReference(name)} (moved from ${from.scope} ${writeReference(from.name)})`;
+  const path = `${formatReference(name)} (moved from ${from.scope} ${formatReference(from.name)})`;
   return { op: 'update', kind, scope, path, secret: containsSecret(before), moved_from: from };
 }
 
@@ -103,14 +106,14 @@ export function separateMoves(rows: readonly ProposalRow[]): {
 }
 
 function containsSecret(form: Value = null): boolean {
-  return markersIn(form).some(({ tag }) => SECRET_TAGS.has(tag));
+  return listMarkers(form).some(({ tag }) => SECRET_TAGS.has(tag));
 }
 
 /** Rows beyond the size limit lose only their values, so that a few large values cannot crowd out other changes. */
 function dropOversizedValues(rows: readonly ChangeRow[]): ChangeRow[] {
   let remainingBytes: number = LIMITS.diffBytes;
   return rows.map(({ before, after, ...row }) => {
-    const bytes = canonicalBytes([before ?? null, after ?? null]).length;
+    const bytes = toCanonicalBytes([before ?? null, after ?? null]).length;
     if (bytes > remainingBytes) return row;
     remainingBytes -= bytes;
     return { ...row, before, after };

@@ -1,46 +1,55 @@
-import { isWholeSecret, quantity } from '@colonnade/contracts';
+import { formatQuantity, isWholeSecret } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { type Value, valuesIdentical } from '@colonnade/value';
-import { mapMarkers, markerOf, showPath, tagOf } from '@colonnade/value/outline';
+import { createMarker, describeFieldPath, getMarkerTag, mapMarkers } from '@colonnade/value/outline';
 import { planRecord } from '../bulk/plan.ts';
-import { type Planned, recordOf } from '../bulk/planned.ts';
+import { type PlannedRecord, toRecordChange } from '../bulk/planned.ts';
 import type { Estate } from '../estate/estate.ts';
 import { resolveTarget } from '../estate/target.ts';
-import { secretOutline } from '../secrets/sealed-ids.ts';
-import { planAssembled } from './assemble.ts';
-import type { Tree } from './compare-collections.ts';
-import { attempt, type Comparison, type Difference, invalid, MissingSecret, notOwned } from './comparison.ts';
+import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { planAssembledPillar } from './assemble.ts';
+import type { DesiredCollections } from './compare-collections.ts';
+import {
+  type ComparisonContext,
+  createInvalidFileError,
+  createNotOwnedError,
+  type FileDifference,
+  MissingSecret,
+  tryCompareRecord,
+} from './comparison.ts';
 import { findDrift } from './drift.ts';
-import { type FileOf, isInList, pillarForm, targetOfScope } from './file-form.ts';
-import { findOrigins, type PillarAsk } from './origins.ts';
-import { placeOf } from './owned-estate.ts';
-import { createOwnership } from './ownership.ts';
-import type { Lined } from './read-files.ts';
-import { fieldAt, standsFor } from './secret-markers.ts';
+import { type FileRecordByKind, isInList, toImportTarget, toPillarForm } from './file-form.ts';
+import { findSecretOrigins, type PillarPlanRequest } from './origins.ts';
+import { toScopedPillarKey } from './owned-estate.ts';
+import { createOwnershipCheck } from './ownership.ts';
+import type { RecordWithLine } from './read-files.ts';
+import { getFieldAt, matchesStoredMarker } from './secret-markers.ts';
 
-type File = FileOf<'pillar'>;
+type File = FileRecordByKind<'pillar'>;
 
 export async function comparePillars(
-  comparison: Comparison,
+  comparison: ComparisonContext,
   store: Estate['store'],
-  files: readonly Lined<File>[],
-  tree: Tree,
+  files: readonly RecordWithLine<File>[],
+  tree: DesiredCollections,
 ) {
   const { estate, moves, planning } = comparison;
-  const isOwned = createOwnership(estate.owns, tree.values());
+  const isOwned = createOwnershipCheck(estate.owns, tree.values());
   const pillarsWithoutFile = new Map(estate.pillars);
   for (const { line, record } of files) {
     const { scope, name, hidden } = record;
-    const moved = moves.pillars.get(placeOf(scope, name));
-    const previousKey = moved ? placeOf(moved.scope, moved.pillar.name) : placeOf(scope, name);
+    const moved = moves.pillars.get(toScopedPillarKey(scope, name));
+    const previousKey = moved
+      ? toScopedPillarKey(moved.scope, moved.pillar.name)
+      : toScopedPillarKey(scope, name);
     const existing = estate.pillars.get(previousKey)?.pillar;
     pillarsWithoutFile.delete(previousKey);
-    const before = existing && pillarForm(existing);
+    const before = existing && toPillarForm(existing);
     const form = existing?.isSecret ? withoutOwnIds(record.form, existing) : record.form;
     if (!moved && before?.hidden === hidden && valuesIdentical(before.form, form)) continue;
-    await attempt(comparison, { line, scope, name }, async () => {
-      if (!isOwned(scope)) throw notOwned();
-      const target = await resolveTarget(planning.lookup, targetOfScope(scope), planning.principal.sub);
+    await tryCompareRecord(comparison, { line, scope, name }, async () => {
+      if (!isOwned(scope)) throw createNotOwnedError();
+      const target = await resolveTarget(planning.lookup, toImportTarget(scope), planning.principal.sub);
       const subject = { scope, pillar: { name, pillarenv: target.pillarenv } };
       const request = { file: { ...record, form }, place: { ...target, name }, found: existing };
       try {
@@ -71,16 +80,16 @@ export async function comparePillars(
   }
   let hiddenCount = 0;
   for (const { scope, pillar } of pillarsWithoutFile.values()) {
-    const { form, hidden } = pillarForm(pillar);
+    const { form, hidden } = toPillarForm(pillar);
     if (hidden) hiddenCount += 1;
-    await attempt(comparison, { scope }, async () => {
+    await tryCompareRecord(comparison, { scope }, async () => {
       if (hidden && scope.kind === 'collection' && !tree.has(scope.id))
-        throw invalid(
-          `it has no file, but still contains the hidden pillar ${showPath([], pillar.name)}; delete that pillar first`,
+        throw createInvalidFileError(
+          `it has no file, but still contains the hidden pillar ${describeFieldPath([], pillar.name)}; delete that pillar first`,
         );
       if (hidden) return;
       const planned = planDeletion(pillar);
-      await planning.check(recordOf(planned));
+      await planning.check(toRecordChange(planned));
       comparison.differences.push({
         scope,
         pillar,
@@ -94,7 +103,7 @@ export async function comparePillars(
   }
   if (hiddenCount > 0)
     comparison.notes.push(
-      `The files omit ${quantity(hiddenCount, 'hidden pillar')}. Hidden pillars are kept until you run "colonnade pillar delete".`,
+      `The files omit ${formatQuantity(hiddenCount, 'hidden pillar')}. Hidden pillars are kept until you run "colonnade pillar delete".`,
     );
 }
 
@@ -103,31 +112,31 @@ function withoutOwnIds(form: Value, stored: PillarRecord): Value {
   return mapMarkers(form, (located) =>
     located.tag === '!sealed' &&
     !isInList(located.path) &&
-    standsFor(located, fieldAt(secretOutline(stored), located.path))
-      ? markerOf('!secret', null)
+    matchesStoredMarker(located, getFieldAt(getSecretOutline(stored), located.path))
+      ? createMarker('!secret', null)
       : located.marker,
   );
 }
 
 async function planPillar(
-  comparison: Comparison,
-  request: PillarAsk,
+  comparison: ComparisonContext,
+  request: PillarPlanRequest,
   isMoved: boolean,
-): Promise<Pick<Difference, 'planned' | 'origins' | 'assembly'>> {
+): Promise<Pick<FileDifference, 'planned' | 'origins' | 'assembly'>> {
   const { scope, name, form, hidden } = request.file;
   const isWhole = request.found !== undefined && isWholeSecret(request.found);
-  if (isWhole && (hidden || (tagOf(form) !== '!secret' && tagOf(form) !== '!sealed')))
-    throw invalid(
+  if (isWhole && (hidden || (getMarkerTag(form) !== '!secret' && getMarkerTag(form) !== '!sealed')))
+    throw createInvalidFileError(
       'it is encrypted as a whole, so its value in the file must be just !secret; to change that, run "colonnade pillar unseal"',
     );
-  const origins = await findOrigins(comparison, request);
+  const origins = await findSecretOrigins(comparison, request);
   if (isMoved || origins.some(({ op }) => op !== 'keep'))
-    return { ...(await planAssembled(comparison, request, origins)), origins };
-  const record = { kind: 'pillar', ...targetOfScope(scope), name, outline: form, hidden } as const;
+    return { ...(await planAssembledPillar(comparison, request, origins)), origins };
+  const record = { kind: 'pillar', ...toImportTarget(scope), name, outline: form, hidden } as const;
   return { planned: await planRecord(comparison.planning, record), origins };
 }
 
-function planDeletion(pillar: PillarRecord): Planned {
+function planDeletion(pillar: PillarRecord): PlannedRecord {
   const { pid, tick: expectTick, pillarenv, name, isSecret } = pillar;
   const change = { kind: 'pillar.delete', pid, expectTick } as const;
   return { kind: 'pillar', key: `${pillarenv} ${name}`, stored: pillar, isSecret, change };

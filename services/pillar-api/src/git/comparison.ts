@@ -1,30 +1,35 @@
 import {
   ColonnadeError,
   type FileScope,
-  type FilesHead,
-  nameScope,
+  type FilesHeader,
+  formatFileScope,
   type Plan,
   type PlanOutcome,
 } from '@colonnade/contracts';
 import type { DeferredMove, PillarDraft, PillarRecord } from '@colonnade/estate-store';
 import type { Value, ValueObject } from '@colonnade/value';
-import { type FoundMarker, type Step, showPath, writePath } from '@colonnade/value/outline';
+import {
+  describeFieldPath,
+  type FoundMarker,
+  formatFieldPath,
+  type PathStep,
+} from '@colonnade/value/outline';
 import type { Person } from '../auth/person.ts';
-import type { Planned, Planning } from '../bulk/planned.ts';
-import type { Fields } from '../secrets/outlines/move.ts';
-import type { Baseline, Subject } from './drift.ts';
-import type { Filed, Moves } from './moves.ts';
-import type { OfferedSecrets } from './offered-secrets.ts';
+import type { PlannedRecord, PlanningContext } from '../bulk/planned.ts';
+import type { SecretFieldSource } from '../secrets/outlines/move.ts';
+import type { DriftBaseline, DriftSubject } from './drift.ts';
+import type { FileIndex, ResolvedMoves } from './moves.ts';
+import type { OfferedSecretFinder } from './offered-secrets.ts';
 import type { OwnedEstate } from './owned-estate.ts';
-import type { PastSecrets } from './past-secrets.ts';
+import type { PastSecretSearch } from './past-secrets.ts';
 import type { MoveSuggester } from './suggest-move.ts';
 import type { FindSupplier } from './suppliers.ts';
 
 /** `field` is a path within the record. */
-export type Problem = Plan['problems'][number] & { field?: string | undefined };
+export type PlanProblem = Plan['problems'][number] & { field?: string | undefined };
 
 /** The stored marker that a file's marker stands for, and the value that has its ciphertext. */
-export type Origin = { at: FoundMarker; marker: ValueObject; source: PillarDraft } & (
+export type SecretOrigin = { at: FoundMarker; marker: ValueObject; source: PillarDraft } & (
   | { op: 'keep' }
   | { op: 'move'; detail: string }
   | { op: 'take'; detail: string; supplier: Person; newPid: string | undefined }
@@ -32,17 +37,17 @@ export type Origin = { at: FoundMarker; marker: ValueObject; source: PillarDraft
 );
 
 /** The work that an apply has left to do for an assembled pillar. */
-export type Assembly = {
+export type SecretAssembly = {
   /** The fields that are already encrypted for the pillar's place. */
-  local: Fields[];
+  local: SecretFieldSource[];
   /** Set if secrets get a new place. `waits` means that the caller may not give them one. */
   move?: { step: DeferredMove; waits: boolean } | undefined;
 };
 
 /** A record that the files change. `before` is undefined for a new record, and `after` for a deleted one. */
-export type Difference = Subject & {
+export type FileDifference = DriftSubject & {
   line: number | undefined;
-  planned: Planned;
+  planned: PlannedRecord;
   before: Value | undefined;
   after: Value | undefined;
   /** For a pillar: whether it is hidden, before and after. */
@@ -51,37 +56,37 @@ export type Difference = Subject & {
   stored?: PillarRecord | undefined;
   /** The scope that a moved pillar was in, even if only its name changes. */
   movedFrom?: FileScope | undefined;
-  origins?: readonly Origin[];
-  assembly?: Assembly | undefined;
+  origins?: readonly SecretOrigin[];
+  assembly?: SecretAssembly | undefined;
 };
 
 /** The state that the steps of a comparison share and add to. */
-export type Comparison = {
+export type ComparisonContext = {
   estate: OwnedEstate;
-  head: FilesHead;
-  baseline: Baseline;
-  filed: Filed;
-  moves: Moves;
-  planning: Planning;
+  head: FilesHeader;
+  baseline: DriftBaseline;
+  filed: FileIndex;
+  moves: ResolvedMoves;
+  planning: PlanningContext;
   /** Whether the caller's apply may move secrets within a pillar, and between pillars, which takes a grant. */
   mover: { mayPlace: boolean; mayDecrypt: boolean };
-  pastSecrets: PastSecrets;
-  offeredSecrets: OfferedSecrets;
+  pastSecrets: PastSecretSearch;
+  offeredSecrets: OfferedSecretFinder;
   findSupplier: FindSupplier;
   suggester: MoveSuggester;
   /** Listed in the order that the store must apply them. */
-  differences: Difference[];
-  problems: Problem[];
+  differences: FileDifference[];
+  problems: PlanProblem[];
   notes: string[];
   secrets: NonNullable<PlanOutcome['secrets']>;
 };
 
 /** A problem with one field of a pillar. */
 export class FieldError extends ColonnadeError {
-  readonly path: readonly Step[];
-  readonly problem: Problem['code'];
+  readonly path: readonly PathStep[];
+  readonly problem: PlanProblem['code'];
 
-  constructor(path: readonly Step[], reason: string, problem: Problem['code'] = 'invalid') {
+  constructor(path: readonly PathStep[], reason: string, problem: PlanProblem['code'] = 'invalid') {
     super('unprocessable', reason);
     this.path = path;
     this.problem = problem;
@@ -95,8 +100,8 @@ export class MissingSecret extends FieldError {}
 const FIELD_PREFIX = /^(?:outline|value|name): /u;
 
 /** Compares one record. A rejection is recorded as a problem rather than thrown, so that the plan can list them all. */
-export async function attempt(
-  { problems }: Comparison,
+export async function tryCompareRecord(
+  { problems }: ComparisonContext,
   { line, scope, name }: { line?: number | undefined; scope: FileScope; name?: string },
   compare: () => Promise<void> | void,
 ): Promise<void> {
@@ -109,15 +114,22 @@ export async function attempt(
     const reason =
       name === undefined
         ? error.message
-        : `${showPath(path, name)}: ${error.message.replace(FIELD_PREFIX, '')}`;
-    problems.push({ code: problem, line, detail: `${nameScope(scope)}: ${reason}`, field: writePath(path) });
+        : `${describeFieldPath(path, name)}: ${error.message.replace(FIELD_PREFIX, '')}`;
+    problems.push({
+      code: problem,
+      line,
+      detail: `${formatFileScope(scope)}: ${reason}`,
+      field: formatFieldPath(path),
+    });
   }
 }
 
-export function invalid(reason: string): ColonnadeError {
+export function createInvalidFileError(reason: string): ColonnadeError {
   return new ColonnadeError('unprocessable', reason);
 }
 
-export function notOwned(subject = 'this scope'): ColonnadeError {
-  return invalid(`${subject} does not belong to the repository; "colonnade repository get" shows its scopes`);
+export function createNotOwnedError(subject = 'this scope'): ColonnadeError {
+  return createInvalidFileError(
+    `${subject} does not belong to the repository; "colonnade repository get" shows its scopes`,
+  );
 }

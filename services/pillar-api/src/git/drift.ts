@@ -1,26 +1,32 @@
-import { type FileScope, nameScope, quantity, type SchemaPlace, schemaIdOf } from '@colonnade/contracts';
+import {
+  type FileScope,
+  formatFileScope,
+  formatQuantity,
+  formatSchemaId,
+  type SchemaTarget,
+} from '@colonnade/contracts';
 import {
   type ChangeKey,
   type EstateStore,
-  namedCollections,
+  getExplicitCollections,
   type PillarRecord,
   type PillarVersion,
+  type RecordState,
   type RecordsWithHistory,
   type RepositoryRecord,
-  type State,
 } from '@colonnade/estate-store';
-import { canonicalText, valuesIdentical } from '@colonnade/value';
-import { verbOfVersion } from '@colonnade/value/changes';
-import { showPath } from '@colonnade/value/outline';
-import { nameEnv } from '../estate/name-env.ts';
+import { stringifyCanonical, valuesIdentical } from '@colonnade/value';
+import { getVersionVerb } from '@colonnade/value/changes';
+import { describeFieldPath } from '@colonnade/value/outline';
+import { describePillarenv } from '../estate/name-env.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { schemaForm } from '../estate/schema-form.ts';
-import { everyProposal, type Proposal } from '../estate/stored-proposals.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import { keyOf } from '../minions/reach.ts';
-import { sealedIds } from '../secrets/sealed-ids.ts';
-import { pillarForm } from './file-form.ts';
-import { type OwnedEstate, placeOf } from './owned-estate.ts';
+import { toSchemaForm } from '../estate/schema-form.ts';
+import { iterateProposals, type Proposal } from '../estate/stored-proposals.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
+import { toPillarForm } from './file-form.ts';
+import { type OwnedEstate, toScopedPillarKey } from './owned-estate.ts';
 import { wasForeign } from './past-secrets.ts';
 
 // A record has drifted if its file form differs from the one last pulled or applied.
@@ -38,17 +44,17 @@ type Store = Pick<
 >;
 
 /** A pillar, a schema or, if neither is set, the collection or minion itself. */
-export type Subject = {
+export type DriftSubject = {
   scope: FileScope;
   pillar?: { name: string; pillarenv: string };
-  schema?: SchemaPlace;
+  schema?: SchemaTarget;
 };
 
 /**
  * The changes that the files already reflect: every tick through `upTo`, plus the tick of their last apply. They don't
  * reflect other writes between the two.
  */
-export type Baseline = { upTo: number; applied: number | undefined };
+export type DriftBaseline = { upTo: number; applied: number | undefined };
 
 /** A write that made a record drift. `tick` is missing if the history doesn't show it. */
 type DriftCause = {
@@ -67,11 +73,11 @@ const VERSIONS_PER_PAGE = 100;
 /** Earlier writes are only counted, with the names of their authors. */
 const MAX_LISTED_WRITES = 5;
 
-export function baselineOf(repository: RepositoryRecord | undefined, seenTick: number): Baseline {
+export function getDriftBaseline(repository: RepositoryRecord | undefined, seenTick: number): DriftBaseline {
   return { upTo: Math.max(seenTick, repository?.comparedTick ?? 0), applied: repository?.appliedTick };
 }
 
-export function knows({ upTo, applied }: Baseline, tick: number): boolean {
+export function isInBaseline({ upTo, applied }: DriftBaseline, tick: number): boolean {
   return tick <= upTo || tick === applied;
 }
 
@@ -79,10 +85,10 @@ export function knows({ upTo, applied }: Baseline, tick: number): boolean {
  * Yields the subjects that have drifted, each with a sentence saying who changed it, when and why. `wasMoved` is true if
  * someone renamed or moved a pillar to or from that place.
  */
-export async function* findDrift<S extends Subject>(
+export async function* findDrift<S extends DriftSubject>(
   store: Store,
   estate: OwnedEstate,
-  baseline: Baseline,
+  baseline: DriftBaseline,
   subjects: readonly S[],
 ): AsyncGenerator<{ subject: S; detail: string; wasMoved: boolean }> {
   const { changed } = await readChanges(store, { ...estate.clock, tick: baseline.upTo });
@@ -90,7 +96,7 @@ export async function* findDrift<S extends Subject>(
   const candidates = subjects.filter((subject) => {
     const tick = findCurrentRecord(estate, subject)?.tick;
     if (tick === undefined && subject.schema !== undefined) return true;
-    return tick === undefined ? (keys?.has(toChangeKey(subject)) ?? true) : !knows(baseline, tick);
+    return tick === undefined ? (keys?.has(toChangeKey(subject)) ?? true) : !isInBaseline(baseline, tick);
   });
   let emergencies: Map<number, Proposal> | undefined;
   for (const [pillarenv, group] of Map.groupBy(candidates, ({ pillar }) => pillar?.pillarenv)) {
@@ -119,14 +125,16 @@ export async function* findDrift<S extends Subject>(
 
 function findCurrentRecord(
   estate: OwnedEstate,
-  { scope, pillar, schema }: Subject,
+  { scope, pillar, schema }: DriftSubject,
 ): { tick: number } | undefined {
-  if (schema !== undefined) return estate.schemas.get(schemaIdOf(schema));
-  if (pillar !== undefined) return estate.pillars.get(placeOf(scope, pillar.name))?.pillar;
-  return scope.kind === 'minion' ? estate.minions.get(keyOf(scope)) : estate.collections.get(scope.id);
+  if (schema !== undefined) return estate.schemas.get(formatSchemaId(schema));
+  if (pillar !== undefined) return estate.pillars.get(toScopedPillarKey(scope, pillar.name))?.pillar;
+  return scope.kind === 'minion'
+    ? estate.minions.get(formatMinionKey(scope))
+    : estate.collections.get(scope.id);
 }
 
-function toChangeKey({ scope, pillar }: Subject): ChangeKey {
+function toChangeKey({ scope, pillar }: DriftSubject): ChangeKey {
   if (pillar !== undefined) return `scope:${pillar.pillarenv}`;
   return scope.kind === 'minion' ? `minion:${scope.master}/${scope.id}` : 'collections';
 }
@@ -141,7 +149,7 @@ type BaselinePillars = {
 
 async function readBaselinePillars(
   store: Store,
-  baseline: Baseline,
+  baseline: DriftBaseline,
   pillarenv: string,
   names: Set<string>,
 ): Promise<BaselinePillars> {
@@ -155,7 +163,7 @@ async function readBaselinePillars(
       after,
       limit: PIDS_PER_PAGE,
     });
-    past.hasGap ||= !knows(baseline, page.historyFloor.tick);
+    past.hasGap ||= !isInBaseline(baseline, page.historyFloor.tick);
     for (const [pid, marks] of Map.groupBy(page.marks, (mark) => mark.pid)) {
       if (marks.every(({ tick }) => tick <= upTo) || !marks.some(({ name }) => names.has(name))) continue;
       const earlier = marks.findLast(({ tick }) => tick <= upTo);
@@ -175,7 +183,7 @@ async function readBaselinePillars(
 async function findPillarDriftCauses(
   store: Store,
   past: BaselinePillars,
-  { pillar: place }: Subject,
+  { pillar: place }: DriftSubject,
   current: PillarRecord | undefined,
 ): Promise<readonly DriftCause[]> {
   const baselineVersion = past.known.get(place?.name ?? '');
@@ -202,7 +210,7 @@ async function findPillarDriftCauses(
       const move = differs ? await describeMove(store, pid, version, isHere(version)) : undefined;
       if (move !== undefined) causes.push({ verb: move, by, atMs, tick, isMove: true });
       else if (differs)
-        causes.push({ verb: isSealed ? 'sealed' : verbOfVersion(version, previous), by, atMs, tick });
+        causes.push({ verb: isSealed ? 'sealed' : getVersionVerb(version, previous), by, atMs, tick });
       // A replacement alone is not drift, but it belongs in the list of changes since the pull.
       else if (previousHere !== undefined && hasNewSecret(previousHere, version))
         causes.push({ verb: 'given a new secret', by, atMs, tick });
@@ -223,9 +231,9 @@ async function describeMove(
   const previous = await store.getVersionBefore(pid, version.tick);
   if (previous === undefined || previous.op === 'delete') return undefined;
   const [direction, other] = hasArrived ? (['from', previous] as const) : (['to', version] as const);
-  const name = previous.name === version.name ? undefined : showPath([], other.name);
+  const name = previous.name === version.name ? undefined : describeFieldPath([], other.name);
   if (previous.pillarenv === version.pillarenv) return name && `renamed ${direction} ${name}`;
-  return `moved ${direction} ${name === undefined ? '' : `${name} in `}${nameEnv(other.pillarenv)}`;
+  return `moved ${direction} ${name === undefined ? '' : `${name} in `}${describePillarenv(other.pillarenv)}`;
 }
 
 async function* iterateVersionsAfter(store: Store, pid: string, tick: number): AsyncGenerator<PillarVersion> {
@@ -238,28 +246,28 @@ async function* iterateVersionsAfter(store: Store, pid: string, tick: number): A
 
 function hasSameForm(version: PillarVersion, other: PillarRecord): boolean {
   if (version.purged) return false;
-  const [left, right] = [pillarForm(version), pillarForm(other)];
+  const [left, right] = [toPillarForm(version), toPillarForm(other)];
   return left.hidden === right.hidden && valuesIdentical(left.form, right.form);
 }
 
 function hasNewSecret(before: PillarVersion, after: PillarVersion): boolean {
-  const previousIds = new Set(sealedIds(before).map(({ id }) => id));
-  return sealedIds(after).some(({ id }) => !previousIds.has(id));
+  const previousIds = new Set(listSealedIds(before).map(({ id }) => id));
+  return listSealedIds(after).some(({ id }) => !previousIds.has(id));
 }
 
 function findRecordDriftCauses(
   store: Store,
   estate: OwnedEstate,
-  baseline: Baseline,
-  { scope, schema }: Subject,
+  baseline: DriftBaseline,
+  { scope, schema }: DriftSubject,
 ): Promise<readonly DriftCause[]> {
   if (schema !== undefined)
-    return findCausesInStates(store.readStates('schemas', schemaIdOf(schema)), baseline, (state) =>
-      state === undefined ? '' : canonicalText(schemaForm(state)),
+    return findCausesInStates(store.readStates('schemas', formatSchemaId(schema)), baseline, (state) =>
+      state === undefined ? '' : stringifyCanonical(toSchemaForm(state)),
     );
   if (scope.kind === 'minion')
-    return findCausesInStates(store.readStates('minions', keyOf(scope)), baseline, (minion) =>
-      minion === undefined ? '' : namedCollections(minion).join(),
+    return findCausesInStates(store.readStates('minions', formatMinionKey(scope)), baseline, (minion) =>
+      minion === undefined ? '' : getExplicitCollections(minion).join(),
     );
   return findCausesInStates(readOwnStates(store, estate, baseline, scope.id), baseline, (collection) =>
     JSON.stringify(collection ? [collection.name, collection.parentId, collection.rule] : null),
@@ -267,7 +275,7 @@ function findRecordDriftCauses(
 }
 
 /** Returns a collection's states, without those of other teams' collections that had its ID before. */
-async function readOwnStates(store: Store, estate: OwnedEstate, { upTo }: Baseline, id: string) {
+async function readOwnStates(store: Store, estate: OwnedEstate, { upTo }: DriftBaseline, id: string) {
   const states = await store.readStates('collections', id);
   for (const [index, { record, end }] of states.entries()) {
     if (end?.isDeleted && end.tick <= upTo) continue;
@@ -279,14 +287,14 @@ async function readOwnStates(store: Store, estate: OwnedEstate, { upTo }: Baseli
 
 /** @param toForm is called with undefined for a record that does not exist */
 async function findCausesInStates<R extends RecordsWithHistory['minions' | 'collections' | 'schemas']>(
-  pendingStates: Promise<readonly State<R>[]>,
-  baseline: Baseline,
+  pendingStates: Promise<readonly RecordState<R>[]>,
+  baseline: DriftBaseline,
   toForm: (record: R | undefined) => string,
 ): Promise<readonly DriftCause[]> {
   const states = await pendingStates;
-  const baselineIndex = states.findLastIndex(({ record }) => knows(baseline, record.tick));
+  const baselineIndex = states.findLastIndex(({ record }) => isInBaseline(baseline, record.tick));
   const { record: baselineRecord, end } = states[baselineIndex] ?? {};
-  const hasEnded = end !== undefined && knows(baseline, end.tick);
+  const hasEnded = end !== undefined && isInBaseline(baseline, end.tick);
   if (hasEnded && !end.isDeleted) return UNKNOWN_CAUSE;
   let form = toForm(hasEnded ? undefined : baselineRecord);
   const last = states.at(-1);
@@ -316,7 +324,7 @@ function toCreationCause(record: RecordsWithHistory['minions' | 'collections' | 
 
 /** An emergency's record is stored with its write, and remembers that tick once an acknowledgment has changed it. */
 async function readEmergencies(store: Store): Promise<Map<number, Proposal>> {
-  const emergencies = await Array.fromAsync(everyProposal(store, 'overridden'));
+  const emergencies = await Array.fromAsync(iterateProposals(store, 'overridden'));
   return new Map(emergencies.map((emergency) => [emergency.writtenTick ?? emergency.tick, emergency]));
 }
 
@@ -328,12 +336,14 @@ function describeEmergency(emergency: Proposal | undefined): string {
 
 async function describeDrift(
   store: Store,
-  { scope, pillar, schema }: Subject,
+  { scope, pillar, schema }: DriftSubject,
   causes: readonly DriftCause[],
   emergencies: ReadonlyMap<number, Proposal>,
 ): Promise<string> {
-  const name = schema ? `the schema of ${showPath([], schema.name)}` : pillar && showPath([], pillar.name);
-  const label = name === undefined ? nameScope(scope) : `${name} in ${nameScope(scope)}`;
+  const name = schema
+    ? `the schema of ${describeFieldPath([], schema.name)}`
+    : pillar && describeFieldPath([], pillar.name);
+  const label = name === undefined ? formatFileScope(scope) : `${name} in ${formatFileScope(scope)}`;
   const [earlier, listed] = [causes.slice(0, -MAX_LISTED_WRITES), causes.slice(-MAX_LISTED_WRITES)];
   const reasons = await store.readReasons(listed.flatMap(({ tick }) => tick ?? []));
   const getEmergencySuffix = ({ tick = 0 }: DriftCause) => (emergencies.has(tick) ? ' in an emergency' : '');
@@ -344,7 +354,7 @@ async function describeDrift(
       verb,
       getEmergencySuffix(cause),
       by === undefined ? '' : ` by ${by}`,
-      atMs === undefined ? '' : ` at ${viewTime(atMs)}`,
+      atMs === undefined ? '' : ` at ${toIsoTime(atMs)}`,
       ` (clock ${tick}${describeEmergency(emergencies.get(tick))})`,
       reasons.has(tick) ? `: ${reasons.get(tick)}` : '',
     ].join('');
@@ -352,6 +362,6 @@ async function describeDrift(
   const authors = new Set(
     earlier.map((cause) => `${cause.by ?? 'an unknown user'}${getEmergencySuffix(cause)}`),
   );
-  const earlierSummary = `changed ${quantity(earlier.length, 'time')} by ${[...authors].join(', ')}`;
+  const earlierSummary = `changed ${formatQuantity(earlier.length, 'time')} by ${[...authors].join(', ')}`;
   return `${label} was ${[...(earlier.length > 0 ? [earlierSummary] : []), ...writes].join('; then ')}`;
 }

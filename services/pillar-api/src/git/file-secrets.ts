@@ -2,13 +2,16 @@
 import { clipText, type Plan } from '@colonnade/contracts';
 import type { Person } from '../auth/person.ts';
 import type { FileSecrets } from '../estate/pipeline-types.ts';
-import type { Origin } from './comparison.ts';
-import { idOf, keepsValue } from './secret-markers.ts';
+import type { SecretOrigin } from './comparison.ts';
+import { getSecretId, keepsGeneratedValue } from './secret-markers.ts';
 
 const MAX_REUSED = 100;
 const MAX_NAME_CHARS = 200;
 
-export function summarizeSecrets({ outcome }: Plan, origins: readonly Origin[]): FileSecrets | undefined {
+export function summarizeSecrets(
+  { outcome }: Plan,
+  origins: readonly SecretOrigin[],
+): FileSecrets | undefined {
   if (outcome?.secrets === undefined) return undefined;
   const suppliers = listSuppliers(origins);
   return {
@@ -17,28 +20,29 @@ export function summarizeSecrets({ outcome }: Plan, origins: readonly Origin[]):
     suppliers: [...new Map(suppliers.map((supplier) => [JSON.stringify(supplier), supplier])).values()],
     reused: origins
       .filter(
-        ({ op, at, marker }) => op !== 'keep' && at.tag === '!generate' && keepsValue(marker, at.marker),
+        ({ op, at, marker }) =>
+          op !== 'keep' && at.tag === '!generate' && keepsGeneratedValue(marker, at.marker),
       )
       .slice(0, MAX_REUSED)
-      .map(({ marker }) => idOf(marker)),
+      .map(({ marker }) => getSecretId(marker)),
   };
 }
 
-function listSuppliers(origins: readonly Origin[]): Person[] {
+function listSuppliers(origins: readonly SecretOrigin[]): Person[] {
   return origins.flatMap((origin) => ('supplier' in origin ? (origin.supplier ?? []) : []));
 }
 
-export function nameSuppliers(secrets: Pick<FileSecrets, 'suppliers'> | undefined): string[] {
+export function listSupplierNames(secrets: Pick<FileSecrets, 'suppliers'> | undefined): string[] {
   return [...new Set(secrets?.suppliers.map(({ tokens: [ownToken] }) => ownToken.sub))];
 }
 
 /** Adds the new and restored secrets to a write's reason, because the history shows only an update by its author. */
-export function withSecrets(reason: string, origins: readonly Origin[]): string {
+export function addSecretsToReason(reason: string, origins: readonly SecretOrigin[]): string {
   const phrases = (['take', 'restore'] as const).flatMap((op) => {
     const matching = origins.filter((origin) => origin.op === op);
     if (matching.length === 0) return [];
     const noun = op === 'take' ? 'secret' : 'restored secret';
-    const names = nameSuppliers({ suppliers: listSuppliers(matching) });
+    const names = listSupplierNames({ suppliers: listSuppliers(matching) });
     const from = names.length === 0 ? '' : ` from ${clipText(names.join(' and '), MAX_NAME_CHARS)}`;
     // Naming the suppliers of only some of the secrets would attribute the others to them.
     const isPartial = from !== '' && listSuppliers(matching).length < matching.length;

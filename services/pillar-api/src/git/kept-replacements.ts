@@ -1,25 +1,25 @@
 // Reverting a commit that replaced a secret turns `!sealed ID` back into `!secret`, which keeps the new secret. A pull
 // makes the same edit, but it also moves `seen` past the replacement.
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
-import { type FoundMarker, markersIn, writePath } from '@colonnade/value/outline';
-import { viewTime } from '../estate/view-fields.ts';
-import { sealedIds } from '../secrets/sealed-ids.ts';
-import type { Comparison } from './comparison.ts';
-import { nameSecret } from './origins.ts';
+import { type FoundMarker, formatFieldPath, listMarkers } from '@colonnade/value/outline';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
+import type { ComparisonContext } from './comparison.ts';
+import { describeSecretLocation } from './origins.ts';
 
 type Store = Pick<EstateStore, 'listVersions' | 'wasApplied'>;
 
 const MAX_VERSIONS_SEARCHED = 20;
 
 /** Notes each `!secret` that stands for a secret which an apply has replaced since the last pull. */
-export async function noteKeptReplacements(
+export async function addKeptReplacementNotes(
   store: Store,
-  { estate, filed, head: { seen }, notes, findSupplier }: Comparison,
+  { estate, filed, head: { seen }, notes, findSupplier }: ComparisonContext,
 ): Promise<void> {
   for (const [key, file] of filed.pillars) {
     const pillar = estate.pillars.get(key)?.pillar;
     if (!pillar?.isSecret || pillar.tick <= seen) continue;
-    const secretMarkers = markersIn(file.form).filter(({ tag }) => tag === '!secret');
+    const secretMarkers = listMarkers(file.form).filter(({ tag }) => tag === '!secret');
     if (secretMarkers.length === 0) continue;
     const page = { after: pillar.tick + 1, limit: MAX_VERSIONS_SEARCHED, newestFirst: true };
     const versions = await store.listVersions(pillar.pid, page);
@@ -29,11 +29,11 @@ export async function noteKeptReplacements(
       const [earlier, write] = [findSealedId(versions[i], marker), versions[i - 1]];
       if (current === undefined || earlier === undefined || write?.op !== 'update') continue;
       if (write.tick <= seen || !(await store.wasApplied(write.tick))) continue;
-      const timestamp = `at ${viewTime(write.updatedAtMs)} (clock ${write.tick})`;
+      const timestamp = `at ${toIsoTime(write.updatedAtMs)} (clock ${write.tick})`;
       const supplier = await findSupplier(write, current);
       const from = supplier === undefined ? '' : ` from ${supplier.tokens[0].sub}`;
       notes.push(
-        `${nameSecret(file, marker.path)} keeps the newer secret${from}, which an apply stored ${timestamp}. To bring back the one that it replaced, write "!sealed ${earlier}" instead of !secret. To confirm the newer one, write "!sealed ${current}".`,
+        `${describeSecretLocation(file, marker.path)} keeps the newer secret${from}, which an apply stored ${timestamp}. To bring back the one that it replaced, write "!sealed ${earlier}" instead of !secret. To confirm the newer one, write "!sealed ${current}".`,
       );
     }
   }
@@ -41,5 +41,5 @@ export async function noteKeptReplacements(
 
 function findSealedId(version: PillarVersion | undefined, { path }: FoundMarker): string | undefined {
   if (version === undefined || version.purged) return undefined;
-  return sealedIds(version).find((sealed) => writePath(sealed.path) === writePath(path))?.id;
+  return listSealedIds(version).find((sealed) => formatFieldPath(sealed.path) === formatFieldPath(path))?.id;
 }

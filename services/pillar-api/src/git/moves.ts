@@ -1,47 +1,56 @@
 // Resolves the `moved` entries of estate.yaml. An entry applies while its source exists and its destination does not,
 // so it can stay in the file after it has been applied.
-import { type FilesHead, type MovedSide, nameScope, type Plan, parseMovedSide } from '@colonnade/contracts';
+import {
+  type FilesHeader,
+  formatFileScope,
+  type MovedAddress,
+  type Plan,
+  parseMovedAddress,
+} from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
-import { findField, type Reference } from '@colonnade/value/outline';
-import { secretOutline } from '../secrets/sealed-ids.ts';
-import type { FileOf } from './file-form.ts';
-import { type OwnedEstate, type OwnedPillar, placeOf } from './owned-estate.ts';
-import type { Lined } from './read-files.ts';
-import { secretsIn } from './secret-markers.ts';
+import { findField, type PillarReference } from '@colonnade/value/outline';
+import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import type { FileRecordByKind } from './file-form.ts';
+import { type OwnedEstate, type OwnedPillar, toScopedPillarKey } from './owned-estate.ts';
+import type { RecordWithLine } from './read-files.ts';
+import { listSecretMarkers } from './secret-markers.ts';
 
-/** The files' collections by ID, and their pillars by `placeOf`. */
-export type Filed = { collections: ReadonlySet<string>; pillars: ReadonlyMap<string, FileOf<'pillar'>> };
+/** The files' collections by ID, and their pillars by `toScopedPillarKey`. */
+export type FileIndex = {
+  collections: ReadonlySet<string>;
+  pillars: ReadonlyMap<string, FileRecordByKind<'pillar'>>;
+};
 
 export type FieldMove = { source: OwnedPillar; from: readonly string[]; to: readonly string[] };
 
-/** Each map is keyed by the destination: a collection's ID, or a pillar's `placeOf`. */
-export type Moves = {
+/** Each map is keyed by the destination: a collection's ID, or a pillar's `toScopedPillarKey`. */
+export type ResolvedMoves = {
   collections: Map<string, string>;
   pillars: Map<string, OwnedPillar>;
   fields: Map<string, FieldMove[]>;
 };
 
-type Entry = { from: MovedSide; to: MovedSide; text: string };
-type MoveContext = { estate: OwnedEstate; filed: Filed; problems: Plan['problems']; notes: string[] };
+type Entry = { from: MovedAddress; to: MovedAddress; text: string };
+type MoveContext = { estate: OwnedEstate; filed: FileIndex; problems: Plan['problems']; notes: string[] };
 /** Whether each side of an entry is stored, and whether the files have it. */
 type Sides = Record<'from' | 'to', { isStored: boolean; isFiled: boolean }>;
 
-export function indexFiles(records: readonly Lined[]): Filed {
+export function indexFiles(records: readonly RecordWithLine[]): FileIndex {
   return {
     collections: new Set(records.flatMap(({ record }) => (record.kind === 'collection' ? record.id : []))),
     pillars: new Map(
       records.flatMap(({ record }) =>
-        record.kind === 'pillar' ? [[placeOf(record.scope, record.name), record]] : [],
+        record.kind === 'pillar' ? [[toScopedPillarKey(record.scope, record.name), record]] : [],
       ),
     ),
   };
 }
 
-export function resolveMoves(context: MoveContext, { moved = [] }: FilesHead): Moves {
-  const moves: Moves = { collections: new Map(), pillars: new Map(), fields: new Map() };
+export function resolveMoves(context: MoveContext, { moved = [] }: FilesHeader): ResolvedMoves {
+  const moves: ResolvedMoves = { collections: new Map(), pillars: new Map(), fields: new Map() };
   const claimed = new Set<string>();
   const entries = [...new Map(moved.map((entry) => [`${entry.from} to ${entry.to}`, entry]))].map(
-    ([text, { from, to }]) => ({ from: parseMovedSide(from), to: parseMovedSide(to), text }) as Entry,
+    ([text, { from, to }]) => ({ from: parseMovedAddress(from), to: parseMovedAddress(to), text }) as Entry,
   );
   const applies = (entry: Entry, sides: Sides) => isActive(context, claimed, entry, sides);
   // A pillar's own entry overrides its collection's, and a field's entry must know where its pillars end up.
@@ -88,11 +97,16 @@ function isActive(
   return false;
 }
 
-function toSideKey({ scope, target }: MovedSide): string {
+function toSideKey({ scope, target }: MovedAddress): string {
   return `${scope}\n${target?.name}`;
 }
 
-function movePillar({ estate, filed }: MoveContext, moves: Moves, entry: Entry, applies: EntryFilter): void {
+function movePillar(
+  { estate, filed }: MoveContext,
+  moves: ResolvedMoves,
+  entry: Entry,
+  applies: EntryFilter,
+): void {
   const [from, to] = [toSideKey(entry.from), toSideKey(entry.to)];
   const getSide = (key: string) => ({
     isStored: estate.pillars.has(key),
@@ -104,11 +118,11 @@ function movePillar({ estate, filed }: MoveContext, moves: Moves, entry: Entry, 
 
 function moveCollection(
   { estate, filed, notes }: MoveContext,
-  moves: Moves,
+  moves: ResolvedMoves,
   entry: Entry,
   applies: EntryFilter,
 ): void {
-  const getCollectionId = ({ scope }: MovedSide) => scope.slice('collection '.length);
+  const getCollectionId = ({ scope }: MovedAddress) => scope.slice('collection '.length);
   const [from, to] = [getCollectionId(entry.from), getCollectionId(entry.to)];
   const getSide = (id: string) => ({
     isStored: ownsCollection(estate, id),
@@ -119,9 +133,9 @@ function moveCollection(
   notes.push(describeRename(from, to));
   const taken = new Set(moves.pillars.values());
   for (const owned of estate.pillars.values()) {
-    const key = placeOf({ kind: 'collection', id: to }, owned.pillar.name);
+    const key = toScopedPillarKey({ kind: 'collection', id: to }, owned.pillar.name);
     const isFree = filed.pillars.has(key) && !moves.pillars.has(key) && !taken.has(owned);
-    if (isFree && nameScope(owned.scope) === entry.from.scope) moves.pillars.set(key, owned);
+    if (isFree && formatFileScope(owned.scope) === entry.from.scope) moves.pillars.set(key, owned);
   }
 }
 
@@ -134,16 +148,21 @@ function ownsCollection(estate: OwnedEstate, id: string): boolean {
 }
 
 /** Plain fields need no entry, so a field counts as present only if it holds a secret. */
-function moveField({ estate, filed }: MoveContext, moves: Moves, entry: Entry, applies: EntryFilter): void {
-  const [from, to] = [entry.from.target, entry.to.target] as [Reference, Reference];
+function moveField(
+  { estate, filed }: MoveContext,
+  moves: ResolvedMoves,
+  entry: Entry,
+  applies: EntryFilter,
+): void {
+  const [from, to] = [entry.from.target, entry.to.target] as [PillarReference, PillarReference];
   const key = toSideKey(entry.to);
   const source = estate.pillars.get(toSideKey(entry.from));
   const sourceKey =
     [...moves.pillars].find(([, candidate]) => candidate === source)?.[0] ?? toSideKey(entry.from);
-  const hasSecret = (outline: Value = null, { keys }: Reference) =>
-    secretsIn(findField(outline, keys)?.value).length > 0;
-  const getSide = (stored: OwnedPillar | undefined, pillarKey: string, field: Reference) => ({
-    isStored: hasSecret(secretOutline(stored?.pillar), field),
+  const hasSecret = (outline: Value = null, { keys }: PillarReference) =>
+    listSecretMarkers(findField(outline, keys)?.value).length > 0;
+  const getSide = (stored: OwnedPillar | undefined, pillarKey: string, field: PillarReference) => ({
+    isStored: hasSecret(getSecretOutline(stored?.pillar), field),
     isFiled: hasSecret(filed.pillars.get(pillarKey)?.form, field),
   });
   const target = moves.pillars.get(key) ?? estate.pillars.get(key);

@@ -5,12 +5,12 @@ import { PERMISSIONS, type Permission, type PlanOutcome } from '@colonnade/contr
 import type { ProtectionRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { findDenial } from '../auth/rights.ts';
-import { recordOf } from '../bulk/planned.ts';
-import type { PlaceParts } from '../pipeline/checks/places.ts';
-import { requireRights } from '../pipeline/checks/rights.ts';
-import type { Comparison, Difference } from './comparison.ts';
-import { nameSecret } from './origins.ts';
-import { asEditor, jobsMayApply, withRights } from './rights.ts';
+import { toRecordChange } from '../bulk/planned.ts';
+import type { SecretPlacementDeps } from '../pipeline/checks/places.ts';
+import { authorizeRecordChange } from '../pipeline/checks/rights.ts';
+import type { ComparisonContext, FileDifference } from './comparison.ts';
+import { describeSecretLocation } from './origins.ts';
+import { canJobsApply, toEditorPrincipal, withPermissions } from './rights.ts';
 
 type RequiredPermission = NonNullable<PlanOutcome['needs']>[number];
 
@@ -24,10 +24,10 @@ const BEYOND_EDITOR: readonly [Permission, (denial: Error) => string][] = [
  * Lists the permissions beyond an editor's, and any that `applier` lacks.
  * @param applier the caller, with the permissions that their own apply would have
  */
-export async function findNeeds(
-  deps: PlaceParts,
+export async function findRequiredPermissions(
+  deps: SecretPlacementDeps,
   applier: Principal,
-  differences: readonly Difference[],
+  differences: readonly FileDifference[],
 ): Promise<RequiredPermission[]> {
   const needs: RequiredPermission[] = [];
   const add = (permission: Permission, isMissing: boolean, reason: string) => {
@@ -39,21 +39,21 @@ export async function findNeeds(
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
   if (moves.length > 0) needs.push(buildMoveRequirement(moves.some(({ waits }) => waits)));
 
-  const editor = asEditor(applier);
+  const editor = toEditorPrincipal(applier);
   for (const { scope, pillar, planned, assembly } of differences) {
     if (pillar === undefined || needs.length >= MAX_NEEDS) continue;
-    const record = { ...recordOf(planned), isRestored: false, deferred: assembly?.move?.step };
+    const record = { ...toRecordChange(planned), isRestored: false, deferred: assembly?.move?.step };
     const findDenialFor = (principal: Principal) =>
-      findDenial(() => requireRights(deps, principal, 'git', record));
+      findDenial(() => authorizeRecordChange(deps, principal, 'git', record));
     if ((await findDenialFor(editor)) === undefined) continue;
-    const location = nameSecret({ scope, name: pillar.name }, []);
+    const location = describeSecretLocation({ scope, name: pillar.name }, []);
     for (const [permission, explain] of BEYOND_EDITOR) {
       const otherPermissions = PERMISSIONS.filter((other) => other !== permission);
-      const denial = await findDenialFor(withRights(editor, otherPermissions));
+      const denial = await findDenialFor(withPermissions(editor, otherPermissions));
       if (denial === undefined) continue;
       add(
         permission,
-        (await findDenialFor(withRights(applier, otherPermissions))) !== undefined,
+        (await findDenialFor(withPermissions(applier, otherPermissions))) !== undefined,
         location + explain(denial),
       );
     }
@@ -65,17 +65,17 @@ export async function findNeeds(
  * Returns the protections with the approvals that an apply will really need. CI passes a protection only if it can
  * finish every move by itself, and otherwise its proposal needs an extra approval.
  */
-export function foreseeApprovals(
+export function predictApprovals(
   protections: readonly ProtectionRecord[],
   { identity }: Principal,
   repository: RepositoryRecord | undefined,
-  { differences, notes }: Pick<Comparison, 'differences' | 'notes'>,
+  { differences, notes }: Pick<ComparisonContext, 'differences' | 'notes'>,
 ): ProtectionRecord[] {
-  if (!jobsMayApply(repository)) return [...protections];
+  if (!canJobsApply(repository)) return [...protections];
   const isJob = identity?.kind === 'ci';
   const moves = differences.flatMap(({ assembly }) => assembly?.move ?? []);
   const jobNeedsProposal = moves.some(({ waits, step }) =>
-    isJob ? waits : step.sources.length > 0 || !jobsMayApply(repository, 'secret:reveal'),
+    isJob ? waits : step.sources.length > 0 || !canJobsApply(repository, 'secret:reveal'),
   );
   if (jobNeedsProposal && !isJob && protections.length > 0)
     notes.push('CI cannot finish a move, so its apply would become a proposal that needs one more approval.');

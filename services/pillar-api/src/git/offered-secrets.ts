@@ -1,18 +1,18 @@
 // A new secret reaches the files through a proposal: the proposal holds the ciphertext, and the file names its ID.
 import { isWholeSecret, type ProposalView } from '@colonnade/contracts';
 import {
-  deferredOf,
   type EstateStore,
+  getDeferredStep,
   type Mutation,
+  type PillarAddress,
   type PillarDraft,
-  type PillarPlace,
-  readProposed,
+  parseProposedWrite,
 } from '@colonnade/estate-store';
-import { writePath } from '@colonnade/value/outline';
+import { formatFieldPath } from '@colonnade/value/outline';
 import type { Person } from '../auth/person.ts';
-import { pidOf, pillarAfter } from '../effects/mutated.ts';
+import { computePillarAfter, getExistingPid } from '../effects/mutated.ts';
 import { type Proposal, readOpenProposals } from '../estate/stored-proposals.ts';
-import { sealedIds } from '../secrets/sealed-ids.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
 import type { OwnedEstate } from './owned-estate.ts';
 import { mayHaveBeenForeign } from './past-secrets.ts';
 
@@ -35,36 +35,39 @@ export type OfferedSecret = {
 /** Whether the author of a proposal may still write a pillar. */
 export type AuthorCheck = (
   proposal: Pick<Proposal, 'author' | 'createdAtMs'>,
-  place: PillarPlace,
+  place: PillarAddress,
 ) => Promise<boolean>;
 
-export type OfferedSecrets = (place: PillarPlace, id: string) => Promise<OfferedSecret | undefined>;
+export type OfferedSecretFinder = (place: PillarAddress, id: string) => Promise<OfferedSecret | undefined>;
 
 const MAX_OFFERED = 100;
 
 /** Returns undefined unless the write only supplies new secrets to one pillar. */
-export async function findOffer(store: Store, mutations: readonly Mutation[]): Promise<Offer | undefined> {
+export async function findSecretOffer(
+  store: Store,
+  mutations: readonly Mutation[],
+): Promise<Offer | undefined> {
   const [mutation, other] = mutations;
   if (other !== undefined || (mutation?.kind !== 'pillar.create' && mutation?.kind !== 'pillar.update'))
     return;
   const { base, source } = await readSides(store, mutation);
   // Encrypting a stored value purges the history, which an apply would not do.
   const seals = 'purgesHistory' in mutation && mutation.purgesHistory;
-  if (source === undefined || seals || deferredOf(mutation)) return undefined;
+  if (source === undefined || seals || getDeferredStep(mutation)) return undefined;
   if (base !== undefined && isWholeSecret(base) !== isWholeSecret(source)) return undefined;
-  const storedIds = new Set(sealedIds(base).map(({ id }) => id));
-  const fields = sealedIds(source)
+  const storedIds = new Set(listSealedIds(base).map(({ id }) => id));
+  const fields = listSealedIds(source)
     .filter(({ id }) => !storedIds.has(id))
     .slice(0, MAX_OFFERED)
-    .map(({ id, path }) => ({ id, path: writePath(path) }));
+    .map(({ id, path }) => ({ id, path: formatFieldPath(path) }));
   return fields.length === 0 ? undefined : { pillarenv: source.pillarenv, name: source.name, fields };
 }
 
-export function createOfferedSecrets(
+export function createOfferedSecretFinder(
   store: Store,
   estate: OwnedEstate,
   canStillWrite: AuthorCheck,
-): OfferedSecrets {
+): OfferedSecretFinder {
   let openProposals: Proposal[] | undefined;
   return async (place, id) => {
     const { pillarenv, name } = place;
@@ -77,7 +80,7 @@ export function createOfferedSecrets(
         expiresAtMs > Date.now(),
     );
     const text = proposal && (await store.getProposed(proposal.id));
-    const [mutation] = text === undefined ? [] : readProposed(text).mutations;
+    const [mutation] = text === undefined ? [] : parseProposedWrite(text).mutations;
     if (proposal === undefined || mutation === undefined) return undefined;
     const { base, source } = await readSides(store, mutation);
     if (source === undefined) return undefined;
@@ -98,9 +101,9 @@ export function createOfferedSecrets(
 }
 
 async function readSides(store: Store, mutation: Mutation) {
-  const [pid, tick] = [pidOf(mutation), 'expectTick' in mutation ? mutation.expectTick : undefined];
+  const [pid, tick] = [getExistingPid(mutation), 'expectTick' in mutation ? mutation.expectTick : undefined];
   const version = pid === undefined ? undefined : await store.getVersion(pid, tick);
   // The history may have dropped that version, but the proposed value still needs the pillar's place.
   const base = version ?? (pid === undefined ? undefined : await store.getVersion(pid));
-  return { base, source: pillarAfter(mutation, base) };
+  return { base, source: computePillarAfter(mutation, base) };
 }

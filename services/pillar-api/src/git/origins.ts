@@ -1,31 +1,37 @@
 // Files never contain secrets, so each one that they name must come from somewhere: the stored pillar, a pillar named
 // under `moved`, a proposal, or the history.
-import { nameScope } from '@colonnade/contracts';
-import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
+import { formatFileScope } from '@colonnade/contracts';
+import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
 import { type ValueObject, valuesIdentical } from '@colonnade/value';
 import {
-  contentOf,
+  describeFieldPath,
   type FoundMarker,
-  sealedIn,
-  showPath,
-  stateOf,
-  tagOf,
-  writePath,
-  writeReference,
+  formatFieldPath,
+  formatReference,
+  getGeneratedState,
+  getMarkerContent,
+  getMarkerTag,
+  listSealedFields,
 } from '@colonnade/value/outline';
-import { viewTime } from '../estate/view-fields.ts';
-import { secretOutline } from '../secrets/sealed-ids.ts';
-import { type Comparison, FieldError, MissingSecret, type Origin } from './comparison.ts';
-import { knows } from './drift.ts';
-import { type FileOf, isInList } from './file-form.ts';
-import { placeOf } from './owned-estate.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { type ComparisonContext, FieldError, MissingSecret, type SecretOrigin } from './comparison.ts';
+import { isInBaseline } from './drift.ts';
+import { type FileRecordByKind, isInList } from './file-form.ts';
+import { toScopedPillarKey } from './owned-estate.ts';
 import type { PastSecret } from './past-secrets.ts';
-import { fieldAt, findInPlace, idOf, secretsIn, standsFor } from './secret-markers.ts';
+import {
+  findSecretAtSamePath,
+  getFieldAt,
+  getSecretId,
+  listSecretMarkers,
+  matchesStoredMarker,
+} from './secret-markers.ts';
 
-type File = FileOf<'pillar'>;
+type File = FileRecordByKind<'pillar'>;
 
 /** `found` is the stored pillar that the file continues, which is somewhere else if it is being moved. */
-export type PillarAsk = { file: File; place: PillarPlace; found: PillarRecord | undefined };
+export type PillarPlanRequest = { file: File; place: PillarAddress; found: PillarRecord | undefined };
 
 const NEW_SECRET_HINT =
   'To add a secret, use !generate, or propose it with "colonnade pillar set --secret --for-git" and copy the !sealed line that it prints';
@@ -34,12 +40,15 @@ const NEW_SECRET_HINT =
  * Finds the origin of each of a pillar's secrets. A new recipe has none.
  * @throws FieldError
  */
-export async function findOrigins(comparison: Comparison, request: PillarAsk): Promise<Origin[]> {
+export async function findSecretOrigins(
+  comparison: ComparisonContext,
+  request: PillarPlanRequest,
+): Promise<SecretOrigin[]> {
   const { file, place, found } = request;
-  const isMoved = comparison.moves.pillars.has(placeOf(file.scope, file.name));
+  const isMoved = comparison.moves.pillars.has(toScopedPillarKey(file.scope, file.name));
   const findPast = isMoved ? undefined : comparison.pastSecrets(file, place, found);
-  const origins: Origin[] = [];
-  for (const fileMarker of secretsIn(file.form)) {
+  const origins: SecretOrigin[] = [];
+  for (const fileMarker of listSecretMarkers(file.form)) {
     checkMarker(fileMarker);
     const origin =
       findMoved(comparison, file, fileMarker) ??
@@ -55,61 +64,69 @@ export async function findOrigins(comparison: Comparison, request: PillarAsk): P
   return origins;
 }
 
-export function nameSecret({ scope, name }: Pick<File, 'scope' | 'name'>, path: FoundMarker['path']): string {
-  return `${showPath(path, name)} in ${nameScope(scope)}`;
+export function describeSecretLocation(
+  { scope, name }: Pick<File, 'scope' | 'name'>,
+  path: FoundMarker['path'],
+): string {
+  return `${describeFieldPath(path, name)} in ${formatFileScope(scope)}`;
 }
 
 function checkMarker({ tag, marker, path }: FoundMarker): void {
-  if (tag === '!secret' && contentOf(marker) !== null)
+  if (tag === '!secret' && getMarkerContent(marker) !== null)
     throw new FieldError(path, `a file must not hold a secret. ${NEW_SECRET_HINT}`);
   if (tag === '!secret' && isInList(path))
     throw new FieldError(
       path,
       'in a list, write a secret as !sealed with its ID; "colonnade pull" writes the IDs',
     );
-  if (tag === '!generate' && stateOf(marker) !== undefined)
+  if (tag === '!generate' && getGeneratedState(marker) !== undefined)
     throw new FieldError(path, 'a recipe in a file must not include state');
 }
 
-function findKept(source: PillarRecord | undefined, fileMarker: FoundMarker): Origin | undefined {
+function findKept(source: PillarRecord | undefined, fileMarker: FoundMarker): SecretOrigin | undefined {
   if (source === undefined) return undefined;
-  const outline = secretOutline(source);
+  const outline = getSecretOutline(source);
   if (fileMarker.tag === '!sealed')
-    return sealedIn(outline).some(({ id }) => id === idOf(fileMarker.marker))
+    return listSealedFields(outline).some(({ id }) => id === getSecretId(fileMarker.marker))
       ? { op: 'keep', at: fileMarker, marker: fileMarker.marker, source }
       : undefined;
-  const marker = fieldAt(outline, fileMarker.path) ?? null;
-  const isStored = tagOf(marker) === (fileMarker.tag === '!secret' ? '!sealed' : fileMarker.tag);
+  const marker = getFieldAt(outline, fileMarker.path) ?? null;
+  const isStored = getMarkerTag(marker) === (fileMarker.tag === '!secret' ? '!sealed' : fileMarker.tag);
   return isStored ? { op: 'keep', at: fileMarker, marker: marker as ValueObject, source } : undefined;
 }
 
-function findMoved({ moves }: Comparison, file: File, fileMarker: FoundMarker): Origin | undefined {
-  for (const { source: owned, from, to } of moves.fields.get(placeOf(file.scope, file.name)) ?? []) {
-    if (writePath(fileMarker.path.slice(0, to.length)) !== writePath(to)) continue;
+function findMoved(
+  { moves }: ComparisonContext,
+  file: File,
+  fileMarker: FoundMarker,
+): SecretOrigin | undefined {
+  for (const { source: owned, from, to } of moves.fields.get(toScopedPillarKey(file.scope, file.name)) ??
+    []) {
+    if (formatFieldPath(fileMarker.path.slice(0, to.length)) !== formatFieldPath(to)) continue;
     const { scope, pillar: source } = owned;
-    const sourcePath = writePath([...from, ...fileMarker.path.slice(to.length)]);
-    const stored = secretsIn(secretOutline(source)).find(
+    const sourcePath = formatFieldPath([...from, ...fileMarker.path.slice(to.length)]);
+    const stored = listSecretMarkers(getSecretOutline(source)).find(
       ({ path, marker }) =>
-        standsFor(fileMarker, marker) &&
+        matchesStoredMarker(fileMarker, marker) &&
         // List items may be reordered on the way, because they have IDs.
         (fileMarker.tag === '!sealed'
-          ? writePath(path.slice(0, from.length)) === writePath(from)
-          : writePath(path) === sourcePath),
+          ? formatFieldPath(path.slice(0, from.length)) === formatFieldPath(from)
+          : formatFieldPath(path) === sourcePath),
     );
     if (stored === undefined) continue;
-    const detail = `${nameSecret({ scope, name: source.name }, stored.path)} moves to ${nameSecret(file, fileMarker.path)}.`;
+    const detail = `${describeSecretLocation({ scope, name: source.name }, stored.path)} moves to ${describeSecretLocation(file, fileMarker.path)}.`;
     return { op: 'move', at: fileMarker, marker: stored.marker, source, detail };
   }
   return undefined;
 }
 
 async function findOffered(
-  { offeredSecrets }: Comparison,
-  { file, place, found }: PillarAsk,
+  { offeredSecrets }: ComparisonContext,
+  { file, place, found }: PillarPlanRequest,
   fileMarker: FoundMarker,
-): Promise<Origin | undefined> {
+): Promise<SecretOrigin | undefined> {
   const offered =
-    fileMarker.tag === '!sealed' ? await offeredSecrets(place, idOf(fileMarker.marker)) : undefined;
+    fileMarker.tag === '!sealed' ? await offeredSecrets(place, getSecretId(fileMarker.marker)) : undefined;
   if (offered === undefined) return undefined;
   const { proposal, author: supplier, source, base, newPid } = offered;
   const author = supplier.tokens[0].sub;
@@ -118,32 +135,32 @@ async function findOffered(
       fileMarker.path,
       `${author} proposed this secret in ${proposal}, but may no longer change this pillar; propose it again`,
     );
-  if (findInPlace(source, file, fileMarker) === undefined)
+  if (findSecretAtSamePath(source, file, fileMarker) === undefined)
     throw new FieldError(
       fileMarker.path,
       `proposal ${proposal} has this secret at another path, or in a hidden pillar; put the line where the proposal has it`,
     );
   const [baseField, currentField] = [base, found].map(
-    (pillar) => fieldAt(secretOutline(pillar), fileMarker.path) ?? null,
+    (pillar) => getFieldAt(getSecretOutline(pillar), fileMarker.path) ?? null,
   );
-  const replaces = !isInList(fileMarker.path) && tagOf(currentField ?? null) === '!sealed';
+  const replaces = !isInList(fileMarker.path) && getMarkerTag(currentField ?? null) === '!sealed';
   if (replaces && !valuesIdentical(baseField ?? null, currentField ?? null))
     throw new FieldError(
       fileMarker.path,
       `the secret was replaced after proposal ${proposal} was made; propose it again`,
     );
   const verb = replaces ? 'is replaced by' : 'gets';
-  const detail = `${nameSecret(file, fileMarker.path)} ${verb} the secret that ${author} proposed in ${proposal}.`;
+  const detail = `${describeSecretLocation(file, fileMarker.path)} ${verb} the secret that ${author} proposed in ${proposal}.`;
   return { op: 'take', at: fileMarker, marker: fileMarker.marker, source, detail, supplier, newPid };
 }
 
 async function restore(
-  { head, baseline, notes, findSupplier }: Comparison,
-  { file, found }: PillarAsk,
+  { head, baseline, notes, findSupplier }: ComparisonContext,
+  { file, found }: PillarPlanRequest,
   past: PastSecret & { at: FoundMarker },
-): Promise<Origin[]> {
+): Promise<SecretOrigin[]> {
   const { at: fileMarker, removal } = past;
-  const name = nameSecret(file, fileMarker.path);
+  const name = describeSecretLocation(file, fileMarker.path);
   // A host is often deleted because it was compromised, and its successor must not get what was stolen.
   if (past.outlivedMinion) {
     const reason = 'is not restored, because the minion was deleted in between';
@@ -154,20 +171,21 @@ async function restore(
   }
   if (
     fileMarker.tag === '!generate' &&
-    head.drop_generated?.includes(writeReference(file.name, fileMarker.path))
+    head.drop_generated?.includes(formatReference(file.name, fileMarker.path))
   ) {
     notes.push(
       `${name} gets a new value. To restore its earlier value instead, remove it from drop_generated.`,
     );
     return [];
   }
-  const timestamp = `at ${viewTime(removal.updatedAtMs)} (clock ${removal.tick})`;
+  const timestamp = `at ${toIsoTime(removal.updatedAtMs)} (clock ${removal.tick})`;
   const replaces =
-    !isInList(fileMarker.path) && tagOf(fieldAt(secretOutline(found), fileMarker.path) ?? null) === '!sealed';
+    !isInList(fileMarker.path) &&
+    getMarkerTag(getFieldAt(getSecretOutline(found), fileMarker.path) ?? null) === '!sealed';
   const removalText = `${replaces ? 'replaced' : 'removed'} by ${removal.updatedBy} ${timestamp}`;
   if (past.wasApplied) {
     const supplier =
-      fileMarker.tag === '!generate' ? undefined : await findSupplier(past.source, idOf(past.marker));
+      fileMarker.tag === '!generate' ? undefined : await findSupplier(past.source, getSecretId(past.marker));
     const supplierText = supplier === undefined ? '' : `supplied by ${supplier.tokens[0].sub}, and `;
     const applyText = `${replaces ? 'replaced' : 'removed'} when ${removal.updatedBy}'s commit was applied ${timestamp}`;
     const detail = `${name} is restored from the history. It was ${supplierText}${applyText}.`;
@@ -179,7 +197,7 @@ async function restore(
     return [];
   }
   // The usual search for drift misses a replacement, because both sides have the file form `!secret`.
-  if (!knows(baseline, removal.tick) && (replaces || found === undefined))
+  if (!isInBaseline(baseline, removal.tick) && (replaces || found === undefined))
     throw new FieldError(fileMarker.path, `the secret was ${removalText}`, 'drift');
   throw new MissingSecret(
     fileMarker.path,
@@ -188,7 +206,7 @@ async function restore(
 }
 
 function explainMissing(
-  { suggester }: Comparison,
+  { suggester }: ComparisonContext,
   file: File,
   fileMarker: FoundMarker,
   isPurged: boolean,

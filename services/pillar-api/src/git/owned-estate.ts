@@ -2,9 +2,9 @@ import {
   ColonnadeError,
   collectionEnv,
   type FileScope,
+  formatFileScope,
   LIMITS,
   minionEnv,
-  nameScope,
   parseEnv,
   type RepositoryScope,
   ROOT_TGT_ID,
@@ -20,10 +20,10 @@ import type {
   PillarRecord,
   SchemaRecord,
 } from '@colonnade/estate-store';
-import { inPieces } from '../effects/pieces.ts';
-import { scopeOfSchema } from '../effects/read-schemas.ts';
-import { keyOf } from '../minions/reach.ts';
-import { createOwnership, namedIn, ownsAll } from './ownership.ts';
+import { batchKeys } from '../effects/pieces.ts';
+import { getSchemaScope } from '../effects/read-schemas.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { createOwnershipCheck, listOwnedIds, ownsWholeEstate } from './ownership.ts';
 
 /** A snapshot of the part of the estate that a repository owns. */
 export type OwnedEstate = {
@@ -37,14 +37,14 @@ export type OwnedEstate = {
   minions: ReadonlyMap<string, MinionRecord>;
   /** Keyed by ID. */
   schemas: ReadonlyMap<string, SchemaRecord>;
-  /** Keyed by `placeOf`. Excludes per-minion generated values. */
+  /** Keyed by `toScopedPillarKey`. Excludes per-minion generated values. */
   pillars: ReadonlyMap<string, OwnedPillar>;
 };
 
 export type OwnedPillar = { scope: FileScope; pillar: PillarRecord };
 
-export function placeOf(scope: FileScope, name: string): string {
-  return `${nameScope(scope)}\n${name}`;
+export function toScopedPillarKey(scope: FileScope, name: string): string {
+  return `${formatFileScope(scope)}\n${name}`;
 }
 
 /** @throws ColonnadeError `too_large` | `unavailable` */
@@ -57,20 +57,21 @@ export async function readOwnedEstate(
     new Map(pages.flat().map((record) => [record.id, record]));
   const collections = indexById(await Array.fromAsync(view.pages('collections')));
   const masters = indexById(await Array.fromAsync(view.pages('masters')));
-  const isOwned = createOwnership(owns, collections.values());
+  const isOwned = createOwnershipCheck(owns, collections.values());
   const minions = new Map<string, MinionRecord>();
-  if (ownsAll(owns) || namedIn(owns, 'master').length > 0)
+  if (ownsWholeEstate(owns) || listOwnedIds(owns, 'master').length > 0)
     for await (const page of view.pages('minions'))
-      for (const minion of page) if (isOwned(scopeOfMinion(minion))) minions.set(keyOf(minion), minion);
+      for (const minion of page)
+        if (isOwned(toMinionScope(minion))) minions.set(formatMinionKey(minion), minion);
   const schemaPages = await Array.fromAsync(view.pages('schemas'));
   const schemas = indexById(
-    schemaPages.map((page) => page.filter((schema) => isOwned(scopeOfSchema(schema)))),
+    schemaPages.map((page) => page.filter((schema) => isOwned(getSchemaScope(schema)))),
   );
   const estate = { clock: view.clock, owns, isOwned, collections, masters, minions, schemas };
   return { ...estate, pillars: await readPillars(view, estate) };
 }
 
-export function scopeOfMinion({ master, id }: Pick<MinionRecord, 'master' | 'id'>): FileScope {
+export function toMinionScope({ master, id }: Pick<MinionRecord, 'master' | 'id'>): FileScope {
   return { kind: 'minion', master, id };
 }
 
@@ -78,26 +79,26 @@ type Fleet = Omit<OwnedEstate, 'pillars'>;
 
 async function readPillars(view: EstateView, fleet: Fleet): Promise<OwnedEstate['pillars']> {
   const pillars = new Map<string, OwnedPillar>();
-  for await (const page of ownsAll(fleet.owns) ? view.pages('pillars') : pickOwned(view, fleet)) {
+  for await (const page of ownsWholeEstate(fleet.owns) ? view.pages('pillars') : pickOwned(view, fleet)) {
     for (const pillar of page) {
       const scope = findPillarScope(pillar, fleet);
       if (scope !== undefined && readOutline(pillar.value)?.generated !== true)
-        pillars.set(placeOf(scope, pillar.name), { scope, pillar });
+        pillars.set(toScopedPillarKey(scope, pillar.name), { scope, pillar });
     }
-    if (pillars.size > LIMITS.importRecords) throw tooManyRecords();
+    if (pillars.size > LIMITS.importRecords) throw createTooManyRecordsError();
   }
   return pillars;
 }
 
 async function* pickOwned(view: EstateView, { owns, isOwned, collections, minions }: Fleet) {
   const scopes = [
-    ...namedIn(owns, 'env'),
+    ...listOwnedIds(owns, 'env'),
     ...[...collections.values()]
       .filter(({ id }) => isOwned({ kind: 'collection', id }))
       .map(({ id, owner }) => collectionEnv(id, owner)),
     ...[...minions.values()].map(({ id, master }) => minionEnv(id, master)),
   ];
-  for await (const pillarenv of inPieces(scopes)) yield await view.pickPillars({ pillarenv });
+  for await (const pillarenv of batchKeys(scopes)) yield await view.pickPillars({ pillarenv });
 }
 
 /**
@@ -114,7 +115,7 @@ function findPillarScope({ tgtType, tgtId, pillarenv }: PillarRecord, fleet: Fle
   return isOwn ? { kind: 'collection', id: tgtId } : undefined;
 }
 
-export function tooManyRecords(): ColonnadeError {
+export function createTooManyRecordsError(): ColonnadeError {
   const reason = `these scopes have more than ${LIMITS.importRecords} records`;
   return new ColonnadeError('too_large', `${reason}; create a repository with fewer scopes`);
 }

@@ -3,8 +3,8 @@ import { type PlanOutcome, parseEnv } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
 import type { PillarChange } from '../estate/pipeline-types.ts';
-import { pillarForm } from './file-form.ts';
-import { createOwnership } from './ownership.ts';
+import { toPillarForm } from './file-form.ts';
+import { createOwnershipCheck } from './ownership.ts';
 
 type Store = Pick<EstateStore, 'getBranch' | 'listRepositories'>;
 type Warning = NonNullable<PlanOutcome['warnings']>[number];
@@ -12,10 +12,10 @@ type Warning = NonNullable<PlanOutcome['warnings']>[number];
 const MAX_CHECKED = 100;
 
 /** Warns once for each repository that owns a changed pillar. Only the first `MAX_CHECKED` changes are checked. */
-export async function warnOfDrift(store: Store, pillars: readonly PillarChange[]): Promise<Warning[]> {
+export async function findDriftWarnings(store: Store, pillars: readonly PillarChange[]): Promise<Warning[]> {
   const warnings = new Map<string, Warning>();
   for (const { before, after } of pillars.slice(0, MAX_CHECKED)) {
-    const [pillar, owner] = [after ?? before, await findOwner(store, { before, after })];
+    const [pillar, owner] = [after ?? before, await findDriftedRepository(store, { before, after })];
     if (pillar === undefined || owner === undefined || warnings.has(owner)) continue;
     const { pillarenv, name } = pillar;
     const detail = `the repository ${owner} owns ${name}, so applying this causes drift: its next apply is refused until someone runs "colonnade pull" and commits the result`;
@@ -25,13 +25,16 @@ export async function warnOfDrift(store: Store, pillars: readonly PillarChange[]
 }
 
 /** Finds the repository whose files no longer match. Files don't show secret values, and may omit hidden pillars. */
-export async function findOwner(store: Store, { before, after }: PillarChange): Promise<string | undefined> {
+export async function findDriftedRepository(
+  store: Store,
+  { before, after }: PillarChange,
+): Promise<string | undefined> {
   const sides = [before, after]
     .filter((pillar) => pillar !== undefined)
-    .filter((pillar) => !pillarForm(pillar).hidden);
+    .filter((pillar) => !toPillarForm(pillar).hidden);
   const [first, second] = sides;
   const isSamePlace = first?.pillarenv === second?.pillarenv && first?.name === second?.name;
-  if (first && second && isSamePlace && valuesIdentical(pillarForm(first).form, pillarForm(second).form))
+  if (first && second && isSamePlace && valuesIdentical(toPillarForm(first).form, toPillarForm(second).form))
     return undefined;
   const repositories = await store.listRepositories();
   if (repositories.length === 0) return undefined;
@@ -39,7 +42,7 @@ export async function findOwner(store: Store, { before, after }: PillarChange): 
     const env = parseEnv(pillarenv);
     const branch = tgtType === 'collection' ? await store.getBranch(tgtId) : [];
     const owner = repositories.find(({ owns }) => {
-      const isOwned = createOwnership(owns, branch);
+      const isOwned = createOwnershipCheck(owns, branch);
       if (tgtType === 'collection') return isOwned({ kind: 'collection', id: tgtId });
       if (env.kind === 'minion') return isOwned({ kind: 'minion', master: env.master, id: tgtId });
       return tgtType === 'root' && isOwned({ kind: 'env', id: pillarenv });

@@ -2,19 +2,19 @@
 import { type FileScope, LIMITS } from '@colonnade/contracts';
 import type {
   EstateStore,
-  PillarPlace,
+  PillarAddress,
   PillarRecord,
   PillarVersion,
-  VersionMark,
+  VersionMetadata,
 } from '@colonnade/estate-store';
 import type { ValueObject } from '@colonnade/value';
 import type { FoundMarker } from '@colonnade/value/outline';
-import { keyOf } from '../minions/reach.ts';
-import { secretOutline } from '../secrets/sealed-ids.ts';
-import type { FileOf } from './file-form.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import type { FileRecordByKind } from './file-form.ts';
 import type { OwnedEstate } from './owned-estate.ts';
-import { namedIn, ownsAll } from './ownership.ts';
-import { findInPlace, idOf, secretsIn } from './secret-markers.ts';
+import { listOwnedIds, ownsWholeEstate } from './ownership.ts';
+import { findSecretAtSamePath, getSecretId, listSecretMarkers } from './secret-markers.ts';
 
 type Store = Pick<EstateStore, 'listVersions' | 'readScopePage' | 'readStates' | 'wasApplied'>;
 
@@ -31,21 +31,21 @@ export type PastSecret = {
 };
 
 /** Returns a function that searches one pillar's history. `existing` is the pillar at that place now. */
-export type PastSecrets = (
-  file: FileOf<'pillar'>,
-  place: PillarPlace,
+export type PastSecretSearch = (
+  file: FileRecordByKind<'pillar'>,
+  place: PillarAddress,
   existing: PillarRecord | undefined,
 ) => (fileMarker: FoundMarker) => Promise<PastSecret | 'purged' | undefined>;
 
 const MAX_VERSIONS_SEARCHED = 200;
 const PIDS_PER_PAGE = 500;
 
-export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecrets {
-  const deletions = new Map<string, Map<string, VersionMark>>();
+export function createPastSecretSearch(store: Store, estate: OwnedEstate): PastSecretSearch {
+  const deletions = new Map<string, Map<string, VersionMetadata>>();
   let liveIds: Set<string> | undefined;
 
   /** Returns the versions of the pillar that is or last was at a place, newest first. */
-  async function readVersions({ pillarenv, name }: PillarPlace, existing: PillarRecord | undefined) {
+  async function readVersions({ pillarenv, name }: PillarAddress, existing: PillarRecord | undefined) {
     if (existing === undefined && !deletions.has(pillarenv))
       deletions.set(pillarenv, await readDeletions(store, pillarenv, estate.clock.tick));
     const { pid, tick = 0 } = existing ?? deletions.get(pillarenv)?.get(name) ?? {};
@@ -67,10 +67,10 @@ export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecret
         if (source.name !== place.name || source.pillarenv !== place.pillarenv) return undefined;
         if (source.purged) return 'purged';
         if (source.op === 'delete') continue;
-        const [marker, removal] = [findInPlace(source, file, fileMarker), versions[i - 1]];
+        const [marker, removal] = [findSecretAtSamePath(source, file, fileMarker), versions[i - 1]];
         if (marker !== undefined && removal !== undefined) {
           liveIds ??= new Set([...estate.pillars.values()].flatMap(({ pillar }) => listSecretIds(pillar)));
-          if (laterIds.has(idOf(marker)) || liveIds.has(idOf(marker))) return undefined;
+          if (laterIds.has(getSecretId(marker)) || liveIds.has(getSecretId(marker))) return undefined;
           const isOurs =
             existing === undefined
               ? await wasOwned(store, estate, file.scope, removal.tick)
@@ -88,18 +88,22 @@ export function createPastSecrets(store: Store, estate: OwnedEstate): PastSecret
 }
 
 function listSecretIds(pillar: PillarRecord): string[] {
-  return secretsIn(secretOutline(pillar)).map(({ marker }) => idOf(marker));
+  return listSecretMarkers(getSecretOutline(pillar)).map(({ marker }) => getSecretId(marker));
 }
 
 async function wasDeletedSince(store: Store, scope: FileScope, tick: number): Promise<boolean> {
   if (scope.kind !== 'minion') return false;
-  const states = await store.readStates('minions', keyOf(scope));
+  const states = await store.readStates('minions', formatMinionKey(scope));
   return states.some(({ end }) => end?.isDeleted && end.tick > tick);
 }
 
 /** Returns the latest deletion of each name in a scope. */
-async function readDeletions(store: Store, pillarenv: string, at: number): Promise<Map<string, VersionMark>> {
-  const deletions = new Map<string, VersionMark>();
+async function readDeletions(
+  store: Store,
+  pillarenv: string,
+  at: number,
+): Promise<Map<string, VersionMetadata>> {
+  const deletions = new Map<string, VersionMetadata>();
   let after: string | undefined;
   do {
     const page = await store.readScopePage(pillarenv, { pids: undefined, at, after, limit: PIDS_PER_PAGE });
@@ -119,7 +123,7 @@ export async function wasForeign(
   scope: FileScope,
   tick: number,
 ): Promise<boolean> {
-  if (scope.kind !== 'collection' || ownsAll(estate.owns)) return false;
+  if (scope.kind !== 'collection' || ownsWholeEstate(estate.owns)) return false;
   const states = await store.readStates('collections', scope.id);
   const deletion = states.find(({ end }) => end?.isDeleted && end.tick > tick)?.end;
   if (deletion === undefined || (await wasOwned(store, estate, scope, deletion.tick))) return false;
@@ -148,8 +152,8 @@ async function wasOwned(
   scope: FileScope,
   tick: number,
 ): Promise<boolean> {
-  if (scope.kind !== 'collection' || ownsAll(owns)) return true;
-  const roots = namedIn(owns, 'collection');
+  if (scope.kind !== 'collection' || ownsWholeEstate(owns)) return true;
+  const roots = listOwnedIds(owns, 'collection');
   let id: string | undefined = scope.id;
   for (let level = 0; id !== undefined && level <= LIMITS.collectionDepth; level += 1) {
     if (roots.includes(id)) return true;

@@ -1,48 +1,70 @@
-import { type Call, type FilesHead, type MergeWarning, nameScope, type Plan } from '@colonnade/contracts';
+import {
+  type CallContext,
+  type FilesHeader,
+  formatFileScope,
+  type MergeWarning,
+  type Plan,
+} from '@colonnade/contracts';
 import type { EstateStore, ImportChange, PillarRecord, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { createLookup, type Planning, recordOf, type Step } from '../bulk/planned.ts';
+import {
+  createImportLookup,
+  type ImportStep,
+  type PlanningContext,
+  toRecordChange,
+} from '../bulk/planned.ts';
 import { viewOutcome } from '../effects/coverage.ts';
-import { describeMisfit } from '../effects/describe.ts';
+import { describeSchemaViolation } from '../effects/describe.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Actor, Change, Fault, Outcome, RecordChange } from '../estate/pipeline-types.ts';
+import type {
+  Actor,
+  ChangeOutcome,
+  ChangeProblem,
+  ChangeRequest,
+  RecordChange,
+} from '../estate/pipeline-types.ts';
 import type { Kms } from '../kms/kms.ts';
-import { keyOf } from '../minions/reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 import { requireAuthorities } from '../secrets/outlines/write.ts';
-import { compareCollections, deleteCollections } from './compare-collections.ts';
+import { compareCollections, planCollectionDeletions } from './compare-collections.ts';
 import { compareMinions } from './compare-minions.ts';
 import { comparePillars } from './compare-pillars.ts';
 import { compareSchemas } from './compare-schemas.ts';
-import { attempt, type Comparison, type Difference, type Problem } from './comparison.ts';
-import { baselineOf, findDrift } from './drift.ts';
-import type { FileOf } from './file-form.ts';
-import { noteKeptReplacements } from './kept-replacements.ts';
-import { checkDeletions, checkSecrets, checkUnseenSecrets } from './losses.ts';
+import {
+  type ComparisonContext,
+  type FileDifference,
+  type PlanProblem,
+  tryCompareRecord,
+} from './comparison.ts';
+import { findDrift, getDriftBaseline } from './drift.ts';
+import type { FileRecordByKind } from './file-form.ts';
+import { addKeptReplacementNotes } from './kept-replacements.ts';
+import { checkDeletions, checkSecretLoss, checkUnpulledSecrets } from './losses.ts';
 import { describeRename, indexFiles, resolveMoves } from './moves.ts';
-import { findNeeds, foreseeApprovals } from './needs.ts';
-import { type AuthorCheck, createOfferedSecrets } from './offered-secrets.ts';
-import { type OwnedEstate, placeOf, readOwnedEstate, scopeOfMinion } from './owned-estate.ts';
-import { EVERYTHING, refuseOverlap } from './ownership.ts';
-import { createPastSecrets } from './past-secrets.ts';
-import type { Lined } from './read-files.ts';
-import { reportPlan } from './report.ts';
+import { findRequiredPermissions, predictApprovals } from './needs.ts';
+import { type AuthorCheck, createOfferedSecretFinder } from './offered-secrets.ts';
+import { type OwnedEstate, readOwnedEstate, toMinionScope, toScopedPillarKey } from './owned-estate.ts';
+import { ALL_SCOPES, assertNoOverlap } from './ownership.ts';
+import { createPastSecretSearch } from './past-secrets.ts';
+import type { RecordWithLine } from './read-files.ts';
+import { buildPlanReport } from './report.ts';
 import { createMoveSuggester } from './suggest-move.ts';
 import { createSupplierSearch } from './suppliers.ts';
 
-export type PlanParts = Pick<Planning, 'schemas' | 'subscriptions'> & {
+export type FilesPlanDeps = Pick<PlanningContext, 'schemas' | 'subscriptions'> & {
   estate: Estate;
   kms: Kms;
   references: ReferenceCache;
-  newCall: () => Call;
+  newCall: () => CallContext;
   mayStillWrite: AuthorCheck;
   /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
 };
 
-export type PlanAsk = {
-  head: FilesHead;
-  records: readonly Lined[];
+export type FilesPlanOptions = {
+  head: FilesHeader;
+  records: readonly RecordWithLine[];
   repository: RepositoryRecord | undefined;
   /** Carries the permissions that the changes are checked against. */
   principal: Principal;
@@ -50,14 +72,14 @@ export type PlanAsk = {
   signal: AbortSignal;
 };
 
-export type FileStep = Step & Pick<Difference, 'assembly' | 'origins'>;
+export type FileStep = ImportStep & Pick<FileDifference, 'assembly' | 'origins'>;
 
 export type FilesPlan = {
   report: Plan;
   estate: OwnedEstate;
   steps: FileStep[];
   /** Undefined if a record was rejected. */
-  previewed?: { change: Change; outcome: Outcome; renames: string[] | undefined };
+  previewed?: { change: ChangeRequest; outcome: ChangeOutcome; renames: string[] | undefined };
 };
 
 const MAX_RENAMES = 100;
@@ -68,18 +90,19 @@ const MAX_WARNINGS = 100;
  * `problems`.
  * @throws ColonnadeError `conflict` (overlapping repositories) | `too_large` | `unavailable`
  */
-export async function planFiles(deps: PlanParts, options: PlanAsk): Promise<FilesPlan> {
+export async function planFiles(deps: FilesPlanDeps, options: FilesPlanOptions): Promise<FilesPlan> {
   const { store } = deps.estate;
   const { repository } = options;
-  const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
+  const estate = await readOwnedEstate(store, repository?.owns ?? ALL_SCOPES);
   // Moving a collection can put one repository's tree under another's.
-  if (repository) refuseOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
+  if (repository)
+    assertNoOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
   const problems = [...findStale(estate, options), ...findDuplicates(options.records)];
   const applier = getApplier(options);
   const warnings: MergeWarning[] = [];
   const comparison = startComparison(deps, options, estate, { problems, warnings, applier });
   // A diff of stale files would be meaningless.
-  if (problems.length > 0) return { report: reportPlan(comparison), estate, steps: [] };
+  if (problems.length > 0) return { report: buildPlanReport(comparison), estate, steps: [] };
 
   const steps = await compareAll(deps, comparison, options);
   await checkAuthorities(deps, comparison);
@@ -90,37 +113,41 @@ export async function planFiles(deps: PlanParts, options: PlanAsk): Promise<File
     problems.push({ code: 'drift', line: subject.line, detail });
     if (wasMoved) movedByHand.add(subject.stored);
   }
-  await checkUnseenSecrets(store, comparison);
-  await noteKeptReplacements(store, comparison);
+  await checkUnpulledSecrets(store, comparison);
+  await addKeptReplacementNotes(store, comparison);
   checkDeletions(comparison);
-  checkSecrets(comparison, movedByHand);
+  checkSecretLoss(comparison, movedByHand);
   if (problems.some(({ code }) => code === 'drift'))
     comparison.notes.push('To keep the manual changes, run "colonnade pull" and commit.');
   addUnlistedEnvNotes(comparison);
 
-  if (!isValid) return { report: reportPlan(comparison), estate, steps };
+  if (!isValid) return { report: buildPlanReport(comparison), estate, steps };
   const mutations = steps.map(({ planned }) => planned.change as ImportChange);
   const { actor, principal, signal } = options;
-  const change: Change = {
+  const change: ChangeRequest = {
     door: 'git',
     actor,
     principal,
     mutations,
-    bulk: { records: steps.map(({ planned }) => recordOf(planned)), audited: [] },
+    bulk: { records: steps.map(({ planned }) => toRecordChange(planned)), audited: [] },
     showsEffects: true,
     signal,
   };
   const outcome = await deps.estate.preview(change);
   problems.push(...outcome.faults.flatMap((problem) => toPlanProblems(problem, outcome)));
   const { effects } = outcome;
-  const protections = foreseeApprovals(outcome.held, applier, repository, comparison);
-  const needs = await findNeeds({ store, references: deps.references }, applier, comparison.differences);
+  const protections = predictApprovals(outcome.held, applier, repository, comparison);
+  const needs = await findRequiredPermissions(
+    { store, references: deps.references },
+    applier,
+    comparison.differences,
+  );
   const outcomeView = viewOutcome(effects, {
     ...outcome,
     warnings: [...warnings, ...outcome.warnings].slice(0, MAX_WARNINGS),
   });
   const planOutcome = { ...outcomeView, needs: needs.length > 0 ? needs : undefined };
-  const report = reportPlan(comparison, effects, protections, planOutcome);
+  const report = buildPlanReport(comparison, effects, protections, planOutcome);
   const renames = [...comparison.moves.collections].map(([to, from]) => describeRename(from, to));
   const previewed = {
     change,
@@ -131,23 +158,23 @@ export async function planFiles(deps: PlanParts, options: PlanAsk): Promise<File
 }
 
 /** Returns the caller with the permissions that their own apply would have. A CI job plans with those already. */
-function getApplier({ principal, actor }: PlanAsk): Principal {
+function getApplier({ principal, actor }: FilesPlanOptions): Principal {
   return principal.identity?.kind === 'ci' ? principal : (actor.request?.principal ?? principal);
 }
 
 function startComparison(
-  deps: PlanParts,
-  { head, records, repository, principal, actor }: PlanAsk,
+  deps: FilesPlanDeps,
+  { head, records, repository, principal, actor }: FilesPlanOptions,
   estate: OwnedEstate,
-  { problems, warnings, applier }: { problems: Problem[]; warnings: MergeWarning[]; applier: Principal },
-): Comparison {
+  { problems, warnings, applier }: { problems: PlanProblem[]; warnings: MergeWarning[]; applier: Principal },
+): ComparisonContext {
   const { store } = deps.estate;
   const fileIndex = indexFiles(records);
   const moveContext = { estate, head, filed: fileIndex, problems, notes: [] };
   const moves = resolveMoves(moveContext, head);
   return {
     ...moveContext,
-    baseline: baselineOf(repository, head.seen),
+    baseline: getDriftBaseline(repository, head.seen),
     moves,
     planning: createPlanningContext(deps, estate, { actor, principal }, warnings),
     mover: {
@@ -155,9 +182,9 @@ function startComparison(
       // crypto-kms knows only the caller's own roles, and not what a repository allows its jobs.
       mayDecrypt: actor.request?.principal.access.whole.has('secret:reveal') === true,
     },
-    pastSecrets: createPastSecrets(store, estate),
+    pastSecrets: createPastSecretSearch(store, estate),
     findSupplier: createSupplierSearch(store),
-    offeredSecrets: createOfferedSecrets(store, estate, deps.mayStillWrite),
+    offeredSecrets: createOfferedSecretFinder(store, estate, deps.mayStillWrite),
     suggester: createMoveSuggester(estate, fileIndex, moves),
     differences: [],
     secrets: [],
@@ -165,24 +192,27 @@ function startComparison(
 }
 
 /** A moved pillar may have drifted in the place that it leaves, too. */
-function withPreviousLocation(difference: Difference): Difference[] {
+function withPreviousLocation(difference: FileDifference): FileDifference[] {
   const { movedFrom, stored } = difference;
   return movedFrom ? [{ ...difference, scope: movedFrom, pillar: stored }, difference] : [difference];
 }
 
-function toPlanProblems({ check, detail }: Fault, { effects }: Outcome): Problem[] {
+function toPlanProblems({ check, detail }: ChangeProblem, { effects }: ChangeOutcome): PlanProblem[] {
   if (check === 'deletion') return [{ code: 'deletions', detail }];
   if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
-  return (effects?.misfits ?? []).map((violation) => ({ code: 'schema', detail: describeMisfit(violation) }));
+  return (effects?.misfits ?? []).map((violation) => ({
+    code: 'schema',
+    detail: describeSchemaViolation(violation),
+  }));
 }
 
 async function compareAll(
-  { estate: { store } }: PlanParts,
-  comparison: Comparison,
-  { records, repository, principal }: PlanAsk,
+  { estate: { store } }: FilesPlanDeps,
+  comparison: ComparisonContext,
+  { records, repository, principal }: FilesPlanOptions,
 ) {
-  const filterByKind = <K extends Lined['record']['kind']>(kind: K) =>
-    records.filter((entry): entry is Lined<FileOf<K>> => entry.record.kind === kind);
+  const filterByKind = <K extends RecordWithLine['record']['kind']>(kind: K) =>
+    records.filter((entry): entry is RecordWithLine<FileRecordByKind<K>> => entry.record.kind === kind);
   const tree = await compareCollections(
     comparison,
     filterByKind('collection'),
@@ -191,7 +221,7 @@ async function compareAll(
   await compareMinions(comparison, filterByKind('minion'), tree);
   await comparePillars(comparison, store, filterByKind('pillar'), tree);
   await compareSchemas(comparison, filterByKind('schema'), tree);
-  await deleteCollections(comparison, store, tree);
+  await planCollectionDeletions(comparison, store, tree);
   return comparison.differences.map(
     ({ line = 0, planned, assembly, origins }): FileStep => ({ line, planned, assembly, origins }),
   );
@@ -199,17 +229,17 @@ async function compareAll(
 
 /** Gives the import planners the same snapshot as the comparison, so that they expect the same ticks. */
 function createPlanningContext(
-  { estate: { store, checkRecord }, schemas, subscriptions }: PlanParts,
+  { estate: { store, checkRecord }, schemas, subscriptions }: FilesPlanDeps,
   estate: OwnedEstate,
-  { actor, principal }: Pick<PlanAsk, 'actor' | 'principal'>,
+  { actor, principal }: Pick<FilesPlanOptions, 'actor' | 'principal'>,
   warnings: MergeWarning[],
-): Planning {
-  const lookup = createLookup({
+): PlanningContext {
+  const lookup = createImportLookup({
     ...store,
     getCollection: async (id) => estate.collections.get(id),
     getSchema: async (id) => estate.schemas.get(id),
     getMaster: async (id) => estate.masters.get(id),
-    getMinion: async (master, id) => estate.minions.get(keyOf({ master, id })),
+    getMinion: async (master, id) => estate.minions.get(formatMinionKey({ master, id })),
   });
   let byEnv: Map<string, PillarRecord> | undefined;
   const findPillar: EstateStore['findPillar'] = async (tgtType, tgtId, name, pillarenv) => {
@@ -236,8 +266,8 @@ function createPlanningContext(
   };
 }
 
-function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Problem[] {
-  const toStaleProblems = (detail: string): Problem[] => [{ code: 'stale', detail }];
+function findStale({ clock }: OwnedEstate, { head, repository }: FilesPlanOptions): PlanProblem[] {
+  const toStaleProblems = (detail: string): PlanProblem[] => [{ code: 'stale', detail }];
   if (head.seen > clock.tick)
     return toStaleProblems(
       `seen is ${head.seen}, but the estate's clock is ${clock.tick}: the files were pulled from another estate`,
@@ -253,9 +283,9 @@ function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Probl
   );
 }
 
-function findDuplicates(records: readonly Lined[]): Problem[] {
+function findDuplicates(records: readonly RecordWithLine[]): PlanProblem[] {
   const seen = new Set<string>();
-  return records.flatMap(({ line, record }): Problem[] => {
+  return records.flatMap(({ line, record }): PlanProblem[] => {
     const key = getRecordKey(record);
     if (seen.has(key))
       return [{ code: 'invalid', line, detail: `${key.replace(/\n+/u, ': ')} is defined twice` }];
@@ -264,24 +294,27 @@ function findDuplicates(records: readonly Lined[]): Problem[] {
   });
 }
 
-function getRecordKey(record: Lined['record']): string {
-  if (record.kind === 'pillar') return placeOf(record.scope, record.name);
-  if (record.kind === 'schema') return placeOf(record.scope, `\nthe schema of ${record.name}`);
-  return nameScope(record.kind === 'minion' ? scopeOfMinion(record) : record);
+function getRecordKey(record: RecordWithLine['record']): string {
+  if (record.kind === 'pillar') return toScopedPillarKey(record.scope, record.name);
+  if (record.kind === 'schema') return toScopedPillarKey(record.scope, `\nthe schema of ${record.name}`);
+  return formatFileScope(record.kind === 'minion' ? toMinionScope(record) : record);
 }
 
 /** Rejects certificates from an unknown CA, which would make the apply or the minions' merges fail. */
-async function checkAuthorities({ kms, newCall }: PlanParts, comparison: Comparison): Promise<void> {
+async function checkAuthorities(
+  { kms, newCall }: FilesPlanDeps,
+  comparison: ComparisonContext,
+): Promise<void> {
   for (const difference of comparison.differences) {
     const { authorities = [], generate = [] } = difference.planned.fields?.plan ?? {};
     const shared = generate.flatMap(({ recipe }) => (recipe.type === 'certificate' ? recipe.ca : []));
-    await attempt(comparison, difference, () =>
+    await tryCompareRecord(comparison, difference, () =>
       requireAuthorities(kms, [...authorities, ...shared], newCall()),
     );
   }
 }
 
-function addUnlistedEnvNotes({ estate, differences, notes }: Comparison): void {
+function addUnlistedEnvNotes({ estate, differences, notes }: ComparisonContext): void {
   const listedEnvs = new Set(['base', ...[...estate.masters.values()].flatMap(({ envs }) => envs)]);
   const changed = differences.flatMap(({ scope, after }) =>
     scope.kind === 'env' && after !== undefined ? scope.id : [],

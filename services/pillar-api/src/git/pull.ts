@@ -1,12 +1,17 @@
 import { encodeOrdered, type FileRecord, LIMITS, zFileRecord } from '@colonnade/contracts';
-import { namedCollections, type RepositoryRecord } from '@colonnade/estate-store';
-import { scopeOfSchema } from '../effects/read-schemas.ts';
+import { getExplicitCollections, type RepositoryRecord } from '@colonnade/estate-store';
+import { getSchemaScope } from '../effects/read-schemas.ts';
 import type { Estate } from '../estate/estate.ts';
-import { demandsOf } from '../estate/schema-form.ts';
-import { baselineOf, findDrift } from './drift.ts';
-import { collectionFile, pillarForm } from './file-form.ts';
-import { type OwnedEstate, readOwnedEstate, scopeOfMinion, tooManyRecords } from './owned-estate.ts';
-import { EVERYTHING } from './ownership.ts';
+import { toSchemaRequirements } from '../estate/schema-form.ts';
+import { findDrift, getDriftBaseline } from './drift.ts';
+import { toCollectionFile, toPillarForm } from './file-form.ts';
+import {
+  createTooManyRecordsError,
+  type OwnedEstate,
+  readOwnedEstate,
+  toMinionScope,
+} from './owned-estate.ts';
+import { ALL_SCOPES } from './ownership.ts';
 
 /**
  * Returns the records for a repository's files as JSON lines, starting with the head.
@@ -18,9 +23,9 @@ export async function pullFiles(
   repository: RepositoryRecord | undefined,
   seen: number | undefined,
 ): Promise<string[]> {
-  const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
+  const estate = await readOwnedEstate(store, repository?.owns ?? ALL_SCOPES);
   const records = toFileRecords(estate);
-  if (records.length >= LIMITS.importRecords) throw tooManyRecords();
+  if (records.length >= LIMITS.importRecords) throw createTooManyRecordsError();
   const drifted = seen === undefined || (await needsNewClock(store, estate, repository, seen));
   const head = { kind: 'head', records: records.length, seen: estate.clock.tick, drifted } as const;
   return [head, ...records].map((record) => `${encodeOrdered(zFileRecord, record)}\n`);
@@ -28,7 +33,9 @@ export async function pullFiles(
 
 function toFileRecords({ collections, minions, pillars, schemas, isOwned }: OwnedEstate): FileRecord[] {
   return [
-    ...[...collections.values()].filter(({ id }) => isOwned({ kind: 'collection', id })).map(collectionFile),
+    ...[...collections.values()]
+      .filter(({ id }) => isOwned({ kind: 'collection', id }))
+      .map(toCollectionFile),
     ...[...minions.values()]
       .map(
         (minion) =>
@@ -36,16 +43,21 @@ function toFileRecords({ collections, minions, pillars, schemas, isOwned }: Owne
             kind: 'minion',
             master: minion.master,
             id: minion.id,
-            collections: [...namedCollections(minion)],
+            collections: [...getExplicitCollections(minion)],
           }) satisfies FileRecord,
       )
       .filter(({ collections: memberships }) => memberships.length > 0),
     ...[...pillars.values()].map(
-      ({ scope, pillar }) => ({ kind: 'pillar', scope, name: pillar.name, ...pillarForm(pillar) }) as const,
+      ({ scope, pillar }) => ({ kind: 'pillar', scope, name: pillar.name, ...toPillarForm(pillar) }) as const,
     ),
     ...[...schemas.values()].map(
       (schema) =>
-        ({ kind: 'schema', scope: scopeOfSchema(schema), name: schema.name, ...demandsOf(schema) }) as const,
+        ({
+          kind: 'schema',
+          scope: getSchemaScope(schema),
+          name: schema.name,
+          ...toSchemaRequirements(schema),
+        }) as const,
     ),
   ];
 }
@@ -58,15 +70,15 @@ async function needsNewClock(
   seen: number,
 ): Promise<boolean> {
   if (seen < (repository?.ownsSince ?? 0) || seen > estate.clock.tick) return true;
-  const baseline = baselineOf(repository, seen);
+  const baseline = getDriftBaseline(repository, seen);
   const firstPage = { pids: undefined, at: baseline.upTo, after: undefined, limit: 1 };
   if ((await store.readScopePage('base', firstPage)).historyFloor.tick > baseline.upTo) return true;
   const scopes = [
     ...[...estate.collections.keys()].map((id) => ({ kind: 'collection', id }) as const),
-    ...[...estate.minions.values()].map(scopeOfMinion),
+    ...[...estate.minions.values()].map(toMinionScope),
   ];
   const records = scopes.filter(estate.isOwned).map((scope) => ({ scope }));
-  const schemas = [...estate.schemas.values()].map((schema) => ({ scope: scopeOfSchema(schema), schema }));
+  const schemas = [...estate.schemas.values()].map((schema) => ({ scope: getSchemaScope(schema), schema }));
   const drift = findDrift(store, estate, baseline, [...estate.pillars.values(), ...records, ...schemas]);
   return (await drift.next()).done !== true;
 }

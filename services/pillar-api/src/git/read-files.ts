@@ -1,21 +1,21 @@
 import {
   ColonnadeError,
   type FileRecord,
-  type FilesHead,
+  type FilesHeader,
+  formatQuantity,
   LIMITS,
-  quantity,
   zFileRecord,
 } from '@colonnade/contracts';
 import { readRecords } from '../bulk/read-records.ts';
 
 /** A record and its line in the request. */
-export type Lined<R = FileRecord> = { line: number; record: R };
+export type RecordWithLine<R = FileRecord> = { line: number; record: R };
 
 /** The body of a plan or apply request. Its records are read only after the caller is authorized. */
-export type SentFiles = { head: FilesHead; readRest(): Promise<Lined[]> };
+export type UploadedFiles = { head: FilesHeader; readRest(): Promise<RecordWithLine[]> };
 
 /** @throws ColonnadeError `unprocessable` | `too_large`, as does `readRest` */
-export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<SentFiles> {
+export async function openUploadedFiles(stream: AsyncIterable<Uint8Array>): Promise<UploadedFiles> {
   const entries = readValid(limitSize(stream));
   const { value: first } = await entries.next();
   if (first?.record.kind !== 'head') throw createInvalidBodyError('the first record must have kind "head"');
@@ -23,7 +23,7 @@ export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<Sent
   return {
     head,
     async readRest() {
-      const records: Lined[] = [];
+      const records: RecordWithLine[] = [];
       for await (const { line, record } of entries) {
         if (record.kind === 'head')
           throw createInvalidBodyError(`line ${line}: only the first record may have kind "head"`);
@@ -31,7 +31,7 @@ export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<Sent
       }
       if (records.length === head.records) return records;
       throw createInvalidBodyError(
-        `the head record declares ${quantity(head.records, 'record')}, but the request has ${records.length}`,
+        `the head record declares ${formatQuantity(head.records, 'record')}, but the request has ${records.length}`,
       );
     },
   };
@@ -39,7 +39,7 @@ export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<Sent
 
 async function* readValid(
   stream: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Lined<FileRecord | FilesHead>, undefined> {
+): AsyncGenerator<RecordWithLine<FileRecord | FilesHeader>, undefined> {
   for await (const result of readRecords(stream, 'json', zFileRecord)) {
     if ('fault' in result) throw createInvalidBodyError(`line ${result.line}: ${result.fault.message}`);
     yield { line: result.line, record: result.record };

@@ -1,24 +1,35 @@
 import { type ChangeRow, readOutline } from '@colonnade/contracts';
-import { objectOf, type Value, type ValueObject } from '@colonnade/value';
+import { toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import { isRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
-import { isMarker, recipeOf, stateOf, tagOf, withState, writeReference } from '@colonnade/value/outline';
+import {
+  buildGenerateMarker,
+  formatReference,
+  getGeneratedState,
+  getMarkerTag,
+  getRecipe,
+  isMarker,
+} from '@colonnade/value/outline';
 import { isInList } from './file-form.ts';
 
-export type Replaced = Pick<ChangeRow, 'path' | 'before' | 'after'>;
+export type ReplacedSecret = Pick<ChangeRow, 'path' | 'before' | 'after'>;
 
 /** Finds the secret fields that were replaced or rotated between two stored values. Their file forms don't differ. */
-export function findReplacedSecrets(name: string, previousValue: Value, currentValue: Value): Replaced[] {
+export function findReplacedSecrets(
+  name: string,
+  previousValue: Value,
+  currentValue: Value,
+): ReplacedSecret[] {
   const [previous, current] = [readOutline(previousValue), readOutline(currentValue)];
   if (previous === undefined || current === undefined) return [];
   return [...findDifferences(previous.value, current.value, isMarker)].flatMap(
-    ({ steps, before, after }): Replaced[] => {
+    ({ steps, before, after }): ReplacedSecret[] => {
       if (!isMarker(before) || !isMarker(after)) return [];
-      const path = writeReference(name, steps);
+      const path = formatReference(name, steps);
       if (isRotation(before, after))
         return [{ path, before: withTimeOnly(before), after: withTimeOnly(after) }];
       // In a list, the file form has the secret's ID and so shows the change already.
-      return tagOf(before) === '!sealed' && tagOf(after) === '!sealed' && !isInList(steps)
+      return getMarkerTag(before) === '!sealed' && getMarkerTag(after) === '!sealed' && !isInList(steps)
         ? [{ path, before, after }]
         : [];
     },
@@ -26,5 +37,8 @@ export function findReplacedSecrets(name: string, previousValue: Value, currentV
 }
 
 function withTimeOnly(marker: ValueObject): Value {
-  return withState(recipeOf(marker), objectOf([['made_at', stateOf(marker)?.made_at ?? null]]));
+  return buildGenerateMarker(
+    getRecipe(marker),
+    toOrderedObject([['made_at', getGeneratedState(marker)?.made_at ?? null]]),
+  );
 }

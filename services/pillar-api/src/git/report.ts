@@ -3,33 +3,34 @@ import {
   type ChangeRow,
   COLLECTIONS_KEY,
   type Effects,
-  nameScope,
+  formatFileScope,
   type Plan,
   type PlanOutcome,
   type ProposalRow,
 } from '@colonnade/contracts';
 import type { ProtectionRecord } from '@colonnade/estate-store';
-import { objectOf, orderedText, type Value } from '@colonnade/value';
-import { fingerprintOf } from '../bulk/plan.ts';
+import { stringifyOrdered, toOrderedObject, type Value } from '@colonnade/value';
+import { computeFingerprint } from '../bulk/plan.ts';
 import { isWithheld } from '../effects/tally.ts';
-import { changeRows, moveRow, opOf, separateMoves, showRows } from './change-rows.ts';
-import type { Comparison, Difference } from './comparison.ts';
+import { buildChangeRows, buildMoveRow, getChangeOp, limitChangeRows, separateMoves } from './change-rows.ts';
+import type { ComparisonContext, FileDifference } from './comparison.ts';
 
 const MAX_LISTED_ITEMS = 100;
 
-export function reportPlan(
-  comparison: Comparison,
+export function buildPlanReport(
+  comparison: ComparisonContext,
   effects?: Effects,
   protections: readonly ProtectionRecord[] = [],
   outcome?: Partial<PlanOutcome>,
 ): Plan {
   const { estate, differences, problems, notes } = comparison;
-  const count = (op: ChangeRow['op']) => differences.filter((difference) => opOf(difference) === op).length;
-  const changes = differences.map(({ planned }) => orderedText(fingerprintOf(planned)));
-  const limitedRows = showRows(differences.flatMap(buildRows));
+  const count = (op: ChangeRow['op']) =>
+    differences.filter((difference) => getChangeOp(difference) === op).length;
+  const changes = differences.map(({ planned }) => stringifyOrdered(computeFingerprint(planned)));
+  const limitedRows = limitChangeRows(differences.flatMap(buildRows));
   return {
     clock: estate.clock.tick,
-    digest: digestOf(changes, effects, protections),
+    digest: computePlanDigest(changes, effects, protections),
     counts: { created: count('create'), updated: count('update'), deleted: count('delete') },
     ...limitedRows,
     ...separateMoves(limitedRows.changes),
@@ -46,7 +47,7 @@ export function reportPlan(
 }
 
 function buildPlanOutcome(
-  { problems, secrets }: Comparison,
+  { problems, secrets }: ComparisonContext,
   outcome?: Partial<PlanOutcome>,
 ): Plan['outcome'] {
   const fields = problems.slice(0, MAX_LISTED_ITEMS).map(({ field = '' }) => field);
@@ -66,20 +67,20 @@ function buildPlanOutcome(
   };
 }
 
-function buildRows(difference: Difference): ProposalRow[] {
+function buildRows(difference: FileDifference): ProposalRow[] {
   const { pillar, schema, planned, before, after, hidden, stored, movedFrom } = difference;
-  const [{ kind }, scope] = [planned, nameScope(difference.scope)];
+  const [{ kind }, scope] = [planned, formatFileScope(difference.scope)];
   const compared = { kind, scope, name: (pillar ?? schema)?.name, before, after, hidden };
-  const rows = changeRows(compared);
+  const rows = buildChangeRows(compared);
   if (movedFrom === undefined || stored === undefined || pillar === undefined) return rows;
-  return [moveRow(compared, { scope: nameScope(movedFrom), name: stored.name }), ...rows];
+  return [buildMoveRow(compared, { scope: formatFileScope(movedFrom), name: stored.name }), ...rows];
 }
 
 /**
  * The digest omits counts, sample minions and rule-based memberships, so that a new minion does not invalidate a plan.
  * Earlier releases must get the same result.
  */
-export function digestOf(
+export function computePlanDigest(
   changes: readonly string[],
   effects: Effects | undefined,
   protections: readonly ProtectionRecord[],
@@ -90,7 +91,9 @@ export function digestOf(
   );
   const rows = valueChanges.map(({ path, env, before, after, secret }) => {
     const fields = Object.entries({ path, env, before, after, secret });
-    return orderedText(objectOf(fields.filter((field): field is [string, Value] => field[1] !== undefined)));
+    return stringifyOrdered(
+      toOrderedObject(fields.filter((field): field is [string, Value] => field[1] !== undefined)),
+    );
   });
   return createHash('sha256')
     .update(

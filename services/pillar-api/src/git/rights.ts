@@ -1,4 +1,9 @@
-import { ColonnadeError, type Permission, permissionsOf, type RepositoryTrust } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  getRolePermissions,
+  type Permission,
+  type RepositoryTrust,
+} from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import { CI_PREFIX } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
@@ -25,7 +30,7 @@ export function isTrustedToApply(principal: Principal, repository: RepositoryRec
  * Authorizes a pull or a plan, both of which show plain values.
  * @throws ColonnadeError `forbidden`
  */
-export function requireReading(principal: Principal, repository: RepositoryRecord | undefined): void {
+export function requireRepositoryRead(principal: Principal, repository: RepositoryRecord | undefined): void {
   if (findTrust(principal, repository) === undefined) requireOwnPermission(principal, 'estate:read', 'plan');
 }
 
@@ -34,20 +39,20 @@ export function requireReading(principal: Principal, repository: RepositoryRecor
  * forbidden write shows up in the plan. A person's plan never fails on permissions, since someone else may apply it.
  * @throws ColonnadeError `forbidden`
  */
-export function asPlanner(principal: Principal, repository: RepositoryRecord | undefined): Principal {
-  requireReading(principal, repository);
+export function authorizePlanner(principal: Principal, repository: RepositoryRecord | undefined): Principal {
+  requireRepositoryRead(principal, repository);
   const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
   const isJob = findTrust(principal, repository) !== undefined && appliers.length > 0;
-  return withRights(principal, isJob ? listJobPermissions(appliers) : permissionsOf(['admin']));
+  return withPermissions(principal, isJob ? listJobPermissions(appliers) : getRolePermissions(['admin']));
 }
 
 /**
  * Returns the caller with its permissions in the repository's scopes.
  * @throws ColonnadeError `forbidden`
  */
-export function asApplier(principal: Principal, repository: RepositoryRecord | undefined): Principal {
+export function authorizeApplier(principal: Principal, repository: RepositoryRecord | undefined): Principal {
   const trust = findTrust(principal, repository);
-  if (trust?.may === 'apply') return withRights(principal, listJobPermissions([trust]));
+  if (trust?.may === 'apply') return withPermissions(principal, listJobPermissions([trust]));
   // Don't suggest trusting this rule to apply, because pull requests probably sign in with it.
   if (trust !== undefined && !principal.access.whole.has('pillar:write'))
     throw new ColonnadeError(
@@ -55,11 +60,11 @@ export function asApplier(principal: Principal, repository: RepositoryRecord | u
       `the repository "${repository?.id}" allows ${principal.sub} only to plan: sign in with the rule for the main branch`,
     );
   requireOwnPermission(principal, 'pillar:write', 'apply');
-  return withRights(principal, []);
+  return withPermissions(principal, []);
 }
 
 /** Whether any of the repository's CI jobs may apply, and with this permission if one is given. */
-export function jobsMayApply(repository: RepositoryRecord | undefined, permission?: Permission): boolean {
+export function canJobsApply(repository: RepositoryRecord | undefined, permission?: Permission): boolean {
   const appliers = repository?.trusts.filter(({ may }) => may === 'apply') ?? [];
   return (
     appliers.length > 0 && (permission === undefined || listJobPermissions(appliers).includes(permission))
@@ -67,9 +72,9 @@ export function jobsMayApply(repository: RepositoryRecord | undefined, permissio
 }
 
 /** Returns the caller with only an editor's permissions. */
-export function asEditor(principal: Principal): Principal {
+export function toEditorPrincipal(principal: Principal): Principal {
   const access = { ...principal.access, whole: new Set<Permission>(), scoped: [] };
-  return withRights({ ...principal, access }, permissionsOf(['editor']));
+  return withPermissions({ ...principal, access }, getRolePermissions(['editor']));
 }
 
 function requireOwnPermission(
@@ -88,7 +93,7 @@ function requireOwnPermission(
 
 function listJobPermissions(trusts: readonly RepositoryTrust[]): Permission[] {
   return [
-    ...permissionsOf(['editor']),
+    ...getRolePermissions(['editor']),
     ...trusts.flatMap(({ allow }) => allow.map((allowance) => JOB_PERMISSIONS[allowance])),
   ];
 }
@@ -97,7 +102,7 @@ function listJobPermissions(trusts: readonly RepositoryTrust[]): Permission[] {
  * Adds permissions to the caller. They always include `collection:assign-owner`, because files don't name owners and
  * new collections belong to the repository's owner.
  */
-export function withRights(principal: Principal, extraPermissions: Iterable<Permission>): Principal {
+export function withPermissions(principal: Principal, extraPermissions: Iterable<Permission>): Principal {
   const permissions = new Set<Permission>([
     ...principal.access.whole,
     ...extraPermissions,

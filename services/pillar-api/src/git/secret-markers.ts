@@ -3,68 +3,74 @@ import { readOutline } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
 import { type Value, type ValueObject, valuesIdentical } from '@colonnade/value';
 import {
-  contentOf,
   type FoundMarker,
   findField,
-  markersIn,
+  formatFieldPath,
+  getGeneratedState,
+  getMarkerContent,
+  getMarkerTag,
+  getRecipe,
+  listMarkers,
+  type PathStep,
   parsePath,
-  recipeOf,
-  type Step,
-  stateOf,
-  tagOf,
-  withoutState,
-  writePath,
+  stripGeneratedState,
 } from '@colonnade/value/outline';
 import { matchOutlines } from '../pipeline/checks/places.ts';
-import { isOtherCertificate } from '../secrets/outlines/made.ts';
-import { secretOutline } from '../secrets/sealed-ids.ts';
-import { type FileOf, isInList } from './file-form.ts';
+import { isDifferentCertificate } from '../secrets/outlines/made.ts';
+import { getSecretOutline } from '../secrets/sealed-ids.ts';
+import { type FileRecordByKind, isInList } from './file-form.ts';
 
 /** Lists the secret fields and generated values of an outline or a file form. */
-export function secretsIn(outline: Value = null): FoundMarker[] {
-  return markersIn(outline).filter(
+export function listSecretMarkers(outline: Value = null): FoundMarker[] {
+  return listMarkers(outline).filter(
     ({ tag }) => tag === '!secret' || tag === '!sealed' || tag === '!generate',
   );
 }
 
-export function fieldAt(outline: Value, path: readonly Step[]): Value | undefined {
-  return findField(outline, parsePath(writePath(path)))?.value;
+export function getFieldAt(outline: Value, path: readonly PathStep[]): Value | undefined {
+  return findField(outline, parsePath(formatFieldPath(path)))?.value;
 }
 
 /** Returns the ID of a stored secret field or recipe. */
-export function idOf(marker: ValueObject): string {
-  return String(tagOf(marker) === '!generate' ? stateOf(marker)?.id : contentOf(marker));
+export function getSecretId(marker: ValueObject): string {
+  return String(
+    getMarkerTag(marker) === '!generate' ? getGeneratedState(marker)?.id : getMarkerContent(marker),
+  );
 }
 
 /** Whether a generated value stays when its recipe changes from `before` to `after`. */
-export function keepsValue(before: ValueObject, after: ValueObject): boolean {
-  const [left, right] = [recipeOf(before), recipeOf(after)];
-  return left.type === right.type && left.per === right.per && !isOtherCertificate(before, after);
+export function keepsGeneratedValue(before: ValueObject, after: ValueObject): boolean {
+  const [left, right] = [getRecipe(before), getRecipe(after)];
+  return left.type === right.type && left.per === right.per && !isDifferentCertificate(before, after);
 }
 
 /** Whether a marker in a file can stand for a stored one. */
-export function standsFor({ tag, marker }: FoundMarker, stored: Value | undefined): stored is ValueObject {
+export function matchesStoredMarker(
+  { tag, marker }: FoundMarker,
+  stored: Value | undefined,
+): stored is ValueObject {
   if (stored === undefined) return false;
-  if (tag === '!generate') return tagOf(stored) === tag && keepsValue(stored as ValueObject, marker);
-  return tag === '!secret' ? tagOf(stored) === '!sealed' : valuesIdentical(stored, marker);
+  if (tag === '!generate')
+    return getMarkerTag(stored) === tag && keepsGeneratedValue(stored as ValueObject, marker);
+  return tag === '!secret' ? getMarkerTag(stored) === '!sealed' : valuesIdentical(stored, marker);
 }
 
 /**
  * Finds a file's secret in another version of its pillar, but only in the same place: the same path or list item, and
  * no less hidden. Any other place would need `secret:reveal`.
  */
-export function findInPlace(
+export function findSecretAtSamePath(
   version: PillarDraft,
-  { form, hidden }: FileOf<'pillar'>,
+  { form, hidden }: FileRecordByKind<'pillar'>,
   fileMarker: FoundMarker,
 ): ValueObject | undefined {
   if (readOutline(version.value)?.hidden && !hidden) return undefined;
-  const outline = secretOutline(version);
+  const outline = getSecretOutline(version);
   const isListedRecipe = fileMarker.tag === '!generate' && isInList(fileMarker.path);
   const stored = isListedRecipe
-    ? fieldAt(outline, fileMarker.path)
+    ? getFieldAt(outline, fileMarker.path)
     : matchOutlines(outline, form)(fileMarker);
-  if (!standsFor(fileMarker, stored)) return undefined;
+  if (!matchesStoredMarker(fileMarker, stored)) return undefined;
   if (!isListedRecipe) return stored;
   // A recipe has no ID in the file, and a new item must not inherit the password of one that had its position.
   const itemPath = fileMarker.path.slice(
@@ -72,8 +78,8 @@ export function findInPlace(
     fileMarker.path.findLastIndex((step) => typeof step === 'number') + 1,
   );
   const isSameItem = valuesIdentical(
-    withoutState(fieldAt(outline, itemPath) ?? null),
-    fieldAt(form, itemPath) ?? null,
+    stripGeneratedState(getFieldAt(outline, itemPath) ?? null),
+    getFieldAt(form, itemPath) ?? null,
   );
   return isSameItem ? stored : undefined;
 }

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { joinOutline } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
-import { placeOf } from './owned-estate.ts';
-import { secretsIn } from './secret-markers.ts';
-import { createMoveSuggester, type Spot } from './suggest-move.ts';
+import { toScopedPillarKey } from './owned-estate.ts';
+import { listSecretMarkers } from './secret-markers.ts';
+import { createMoveSuggester, type LocatedSecret } from './suggest-move.ts';
 
 const toScope = (id: string) => ({ kind: 'collection', id }) as const;
 const sealed = (digit: string) => ({ '!sealed': digit.repeat(12) });
@@ -17,7 +17,7 @@ test('a renamed field and a renamed collection each get their own entry, even if
     collections: new Set(Object.keys(outlines)),
     pillars: new Map(
       Object.entries(outlines).map(([id, outline]) => [
-        placeOf(toScope(id), 'db'),
+        toScopedPillarKey(toScope(id), 'db'),
         { scope: toScope(id), ...toEntry(outline) },
       ]),
     ),
@@ -33,7 +33,11 @@ test('a renamed field and a renamed collection each get their own entry, even if
   const moves = { collections: new Map(), pillars: new Map(), fields: new Map() };
   const suggester = createMoveSuggester(estate as never, fileIndex as never, moves);
   const suggest = (id: string) =>
-    suggester.forNew({ ...secretsIn(files[id])[0], scope: toScope(id), name: 'db' } as Spot) ?? '';
+    suggester.forNew({
+      ...listSecretMarkers(files[id])[0],
+      scope: toScope(id),
+      name: 'db',
+    } as LocatedSecret) ?? '';
   assert.match(suggest('shop'), /from: "collection shop db:pw", to: "collection shop db:password"/u);
   assert.match(suggest('stage'), /from: "collection staging", to: "collection stage"/u);
 });

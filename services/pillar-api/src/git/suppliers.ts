@@ -2,8 +2,8 @@
 import { isWholeSecret } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import type { Person } from '../auth/person.ts';
-import { everyProposal } from '../estate/stored-proposals.ts';
-import { sealedIds } from '../secrets/sealed-ids.ts';
+import { iterateProposals } from '../estate/stored-proposals.ts';
+import { listSealedIds } from '../secrets/sealed-ids.ts';
 
 type Store = Pick<EstateStore, 'listVersions' | 'listProposals' | 'wasApplied'>;
 
@@ -29,7 +29,7 @@ export function createSupplierSearch(store: Store): FindSupplier {
 /** Maps the ID of each proposed secret to the person who proposed it first. */
 async function readProposers(store: Store): Promise<Map<string, Person>> {
   const proposers = new Map<string, Person>();
-  for await (const { author, sealed } of everyProposal(store))
+  for await (const { author, sealed } of iterateProposals(store))
     for (const { id } of sealed?.fields ?? []) proposers.set(id, author);
   return proposers;
 }
@@ -46,14 +46,14 @@ async function traceSecret(
   id: string,
 ): Promise<Person | undefined> {
   const index = versions.findLastIndex(
-    (version) => !version.purged && sealedIds(version).some((sealed) => sealed.id === id),
+    (version) => !version.purged && listSealedIds(version).some((sealed) => sealed.id === id),
   );
   const [first, earlier] = [versions[index], versions.slice(index + 1)];
   if (first === undefined) return undefined;
   const previous = earlier[0]?.purged === false ? earlier[0] : undefined;
   // A move encrypts a whole secret again, which changes its ID.
   if (first.op === 'move' && previous !== undefined && isWholeSecret(first) && isWholeSecret(previous)) {
-    const previousId = sealedIds(previous)[0]?.id ?? '';
+    const previousId = listSealedIds(previous)[0]?.id ?? '';
     return proposers.get(previousId) ?? (await traceSecret(store, proposers, earlier, previousId));
   }
   if (await store.wasApplied(first.tick)) return undefined;

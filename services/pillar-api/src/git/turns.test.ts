@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { createTurns } from './turns.ts';
+import { createRequestQueue } from './turns.ts';
 
 test("one caller's slow uploads take only one turn, and cannot fill the queue", async () => {
-  const enqueue = createTurns();
+  const enqueue = createRequestQueue();
   const slow = Promise.withResolvers<void>();
   const started: string[] = [];
   const run = (caller: string, work: Promise<void> | undefined = undefined) =>

@@ -10,7 +10,7 @@ const MAX_WAITING = 200;
  * Returns a function that queues a pull, plan or apply and runs it in turn. A caller has only one turn at a time, so
  * that nobody can block everyone else. The function throws ColonnadeError `overloaded` if the queue is full.
  */
-export function createTurns(): <T>(caller: string, work: () => Promise<T>) => Promise<T> {
+export function createRequestQueue(): <T>(caller: string, work: () => Promise<T>) => Promise<T> {
   const waiting: { caller: string; start(): void }[] = [];
   const running = new Set<string>();
   const canStart = (caller: string) => running.size < MAX_CONCURRENT && !running.has(caller);

@@ -1,8 +1,8 @@
-import type { Check } from '@colonnade/bus/health-checks';
-import { quantity, type Vitals } from '@colonnade/contracts';
-import type { Seen } from './evidence.ts';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
+import { formatQuantity, type Vitals } from '@colonnade/contracts';
+import type { HealthEvidence } from './evidence.ts';
 
-export const shortAuditRetention: Check<Seen> = {
+export const auditRetentionCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'audit_retention',
   part: 'audit-sink',
   warnsWhen: 'the audit log grows so fast that `AUDIT_LOG_MAXBACKUP` deletes files before `AUDIT_LOG_MAXAGE`',
@@ -17,7 +17,7 @@ function describeShortfall({
 }: Vitals): { about: string; warning: string }[] {
   if (shortfall === undefined) return [];
   const { days, wanted_days, needed_files, needed_gib } = shortfall;
-  const coverage = days === 0 ? 'less than a day' : `about ${quantity(days, 'day')}`;
+  const coverage = days === 0 ? 'less than a day' : `about ${formatQuantity(days, 'day')}`;
   const space = `${needed_gib} GiB before compression`;
   const warning = `At its current rate, the audit log on ${host} will cover ${coverage} instead of ${wanted_days}. Raise AUDIT_LOG_MAXBACKUP to ${needed_files}, which takes up to ${space}, or lower AUDIT_LOG_MAXAGE.`;
   return [{ about: host, warning }];

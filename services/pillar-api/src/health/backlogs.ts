@@ -1,14 +1,14 @@
 import type { Bus } from '@colonnade/bus';
-import type { Survey } from '@colonnade/bus/health-checks';
-import { type Backlog, dateBacklogs } from '@colonnade/bus/judge-flows';
-import type { Unhandled } from '@colonnade/bus/judge-streams';
+import type { BusSurvey } from '@colonnade/bus/health-checks';
+import { computeBacklogAges, type ReaderBacklog } from '@colonnade/bus/judge-flows';
+import type { ServiceEventBacklog } from '@colonnade/bus/judge-streams';
 import { AUDIT_STREAM, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
-import { slowestReader } from '../service-events/trim.ts';
-import { bytesOf } from '../service-events/usage.ts';
+import { findSlowestReader } from '../service-events/trim.ts';
+import { estimateEventBytes } from '../service-events/usage.ts';
 import type { Subscriber } from '../subscriptions/subscriber.ts';
 
 /** A reader's position in the service event stream. */
-export type Reached = { reader: string; handledUntil(): number; subscriber?: Subscriber };
+export type ReaderPosition = { reader: string; handledUntil(): number; subscriber?: Subscriber };
 
 const SAMPLES = 16;
 
@@ -17,16 +17,16 @@ const SAMPLES = 16;
  * stream, and the overall average would hide large events behind many small ones.
  * @throws ColonnadeError `bus_unavailable`
  */
-export async function estimateUnhandled(
+export async function estimateUnhandledBytes(
   bus: Pick<Bus, 'readStream'>,
-  { streams, consumers }: Survey,
-  inboxes: readonly Reached[],
-): Promise<Unhandled> {
+  { streams, consumers }: BusSurvey,
+  inboxes: readonly ReaderPosition[],
+): Promise<ServiceEventBacklog> {
   const hooks = consumers
     .filter(({ stream }) => stream === SERVICE_EVENTS_STREAM)
     .map(({ name, handledSeq }) => ({ reader: name, handledUntil: () => handledSeq }));
   const stream = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
-  const slowest = slowestReader([...hooks, ...inboxes], '*');
+  const slowest = findSlowestReader([...hooks, ...inboxes], '*');
   if (stream === undefined || slowest === undefined) return { reader: '', bytes: 0 };
   const [reader, seq] = [slowest.reader, slowest.handledUntil()];
   const waiting = Math.max(0, stream.lastSeq - seq);
@@ -40,7 +40,7 @@ export async function estimateUnhandled(
  */
 export async function sampleBytesAfter(
   bus: Pick<Bus, 'readStream'>,
-  stream: Survey['streams'][number],
+  stream: BusSurvey['streams'][number],
   seq: number,
   shouldCount: (subject: string) => boolean = () => true,
 ): Promise<number> {
@@ -55,7 +55,7 @@ export async function sampleBytesAfter(
   const sampled = pages
     .flat()
     .filter(({ subject }) => shouldCount(subject))
-    .reduce((sum, message) => sum + bytesOf(message), 0);
+    .reduce((sum, message) => sum + estimateEventBytes(message), 0);
   return Math.min(stream.bytes, (Math.min(waiting, stream.messages) * sampled) / Math.max(1, length));
 }
 
@@ -66,9 +66,9 @@ export async function sampleBytesAfter(
  */
 export function readBacklogs(
   bus: Pick<Bus, 'readStream'>,
-  { streams, consumers }: Survey,
-): Promise<Backlog[]> {
-  const backlogs = dateBacklogs(streams, consumers).map(async (backlog): Promise<Backlog> => {
+  { streams, consumers }: BusSurvey,
+): Promise<ReaderBacklog[]> {
+  const backlogs = computeBacklogAges(streams, consumers).map(async (backlog): Promise<ReaderBacklog> => {
     const stream = streams.find(({ name }) => name === backlog.stream);
     const reader = consumers.find(
       (consumer) => consumer.stream === backlog.stream && consumer.name === backlog.name,

@@ -10,7 +10,7 @@ import {
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
-import { watchReferences } from './broken-references.ts';
+import { createBrokenReferenceCheck } from './broken-references.ts';
 
 function createReference(target: ResolvedTarget, pid: string, to: string): Mutation {
   const value = joinOutline({ $enc: null }, { value: { '!ref': to }, hidden: false });
@@ -36,7 +36,7 @@ test('a change to one minion is checked without reading the others, and every br
     };
     return { ...view, pages };
   });
-  const examine = watchReferences(store, createReferenceCache(store));
+  const examine = createBrokenReferenceCheck(store, createReferenceCache(store));
   const titleAfter = async (...mutations: Mutation[]) => {
     await store.write({ mutations, events: [], by: 'ann', atMs: 0 });
     return (await examine())[0]?.problem?.title;

@@ -1,10 +1,10 @@
 import {
   clipText,
   type Effects,
-  type Finding,
-  MERGE_OPTIONS,
+  formatQuantity,
+  type HealthFinding,
+  MERGE_OPTIONS_PILLAR,
   minionEnv,
-  quantity,
 } from '@colonnade/contracts';
 import {
   type ChangeKey,
@@ -14,14 +14,14 @@ import {
   type PillarRecord,
   splitMinionKey,
 } from '@colonnade/estate-store';
-import { shareRun } from '@colonnade/service-kit';
-import { type Both, both } from '../effects/compare.ts';
-import { describeBroken } from '../effects/describe.ts';
-import { findBroken } from '../effects/effects.ts';
-import type { Graph } from '../effects/graph.ts';
+import { coalesceCalls } from '@colonnade/service-kit';
+import { type BeforeAfter, mapBeforeAfter } from '../effects/compare.ts';
+import { describeBrokenReferences } from '../effects/describe.ts';
+import { findBrokenReferences } from '../effects/effects.ts';
+import type { ReferenceGraph } from '../effects/graph.ts';
 import type { Fleet } from '../effects/mutated.ts';
-import { inPieces } from '../effects/pieces.ts';
-import { readChange, sharedScopesOf } from '../effects/read-change.ts';
+import { batchKeys } from '../effects/pieces.ts';
+import { collectSharedScopes, readEstateDiff } from '../effects/read-change.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 
@@ -32,7 +32,7 @@ type ReferenceSnapshot = {
   roots: ReadonlyMap<string, readonly Version[]>;
   /** The scopes of the minions with a broken reference. */
   broken: readonly string[];
-  findings: Finding[];
+  findings: HealthFinding[];
 };
 type Version = Pick<PillarRecord, 'pid' | 'name' | 'tick'>;
 
@@ -42,7 +42,10 @@ const MAX_DETAIL_CHARS = 1500;
  * Finds the minions with broken references. After a change, it checks only the minions that the change can affect, and
  * those that were broken before. Concurrent callers share the work.
  */
-export function watchReferences(store: EstateStore, references: ReferenceCache): () => Promise<Finding[]> {
+export function createBrokenReferenceCheck(
+  store: EstateStore,
+  references: ReferenceCache,
+): () => Promise<HealthFinding[]> {
   let last: ReferenceSnapshot | undefined;
   const examine = async (previous: ReferenceSnapshot | undefined): Promise<ReferenceSnapshot> => {
     const { clock, changed } = await readChanges(store, previous?.clock);
@@ -50,10 +53,10 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
       changed === 'all' ? undefined : changed.filter((key) => !/^(?:scope:)?task(?:_tpl)?:/u.test(key));
     if (previous !== undefined && keys?.length === 0) return { ...previous, clock };
     await using view = await store.openView();
-    const estate = await readChange(view, []);
+    const estate = await readEstateDiff(view, []);
     const [fleet] = estate.fleets;
     const isPartial = previous !== undefined && keys !== undefined && hasSameScopes(previous.fleet, fleet);
-    const roots = await readRoots(view, sharedScopesOf(estate.fleets, []));
+    const roots = await readRoots(view, collectSharedScopes(estate.fleets, []));
     const graph = await references();
     // Compare all roots, because the view may include a write that is newer than the keys.
     const scopes = [
@@ -63,13 +66,13 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
       ),
     ];
     const broken: string[] = [];
-    const effects = await findBroken(view, estate, graph, {
+    const effects = await findBrokenReferences(view, estate, graph, {
       within: isPartial ? [...previous.broken, ...scopes] : undefined,
       onBroken: (scope) => broken.push(scope),
     });
     return { clock, fleet, roots, broken, findings: toFindings(effects) };
   };
-  return shareRun(async () => {
+  return coalesceCalls(async () => {
     if (!(await hasOutlines(store))) return [];
     last = await examine(last);
     return last.findings;
@@ -78,7 +81,7 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
 
 async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<ReferenceSnapshot['roots']> {
   const roots = new Map(Array.from(scopes, (scope): [string, Version[]] => [scope, []]));
-  for await (const pillarenv of inPieces(scopes))
+  for await (const pillarenv of batchKeys(scopes))
     for (const { pillarenv: scope, pid, name, tick } of await view.pickPillars({ pillarenv }))
       roots.get(scope)?.push({ pid, name, tick });
   return roots;
@@ -86,12 +89,12 @@ async function readRoots(view: EstateView, scopes: Iterable<string>): Promise<Re
 
 /** Whether a scope has changed in a pillar that takes part in a reference. It may have, if a side is not known. */
 function canBreakReferences(
-  { targets, referrers }: Graph,
-  ...sides: Both<readonly Version[] | undefined>
+  { targets, referrers }: ReferenceGraph,
+  ...sides: BeforeAfter<readonly Version[] | undefined>
 ): boolean {
-  const [before, after] = both(sides, (versions) =>
+  const [before, after] = mapBeforeAfter(sides, (versions) =>
     versions
-      ?.filter(({ name }) => name === MERGE_OPTIONS || targets.has(name) || referrers.has(name))
+      ?.filter(({ name }) => name === MERGE_OPTIONS_PILLAR || targets.has(name) || referrers.has(name))
       .map(({ pid, tick }) => `${pid}@${tick}`)
       .sort()
       .join(),
@@ -118,14 +121,14 @@ function toChangedScopes(key: ChangeKey): string[] {
   return [minionEnv(id, master)];
 }
 
-function toFindings({ affected, broken }: Effects): Finding[] {
+function toFindings({ affected, broken }: Effects): HealthFinding[] {
   if (broken.length === 0) return [];
-  const affectedText = affected === 0 ? 'new minions' : quantity(affected, 'minion');
+  const affectedText = affected === 0 ? 'new minions' : formatQuantity(affected, 'minion');
   const advice = 'Affected minions get no pillar. Fix the reference, or restore what it refers to.';
   const problem = {
     urgency: affected === 0 ? 'soon' : 'now',
     title: `References are broken for ${affectedText}`,
-    detail: `${clipText(describeBroken(broken), MAX_DETAIL_CHARS)}. ${advice}`,
+    detail: `${clipText(describeBrokenReferences(broken), MAX_DETAIL_CHARS)}. ${advice}`,
   } as const;
   return [{ check: 'references', about: 'minions', problem }];
 }

@@ -1,57 +1,57 @@
 import type { Bus } from '@colonnade/bus';
-import type { Survey } from '@colonnade/bus/health-checks';
-import { dateBacklogs } from '@colonnade/bus/judge-flows';
-import { findSilent } from '@colonnade/bus/judge-processes';
+import type { BusSurvey } from '@colonnade/bus/health-checks';
+import { computeBacklogAges } from '@colonnade/bus/judge-flows';
+import { findUnresponsiveServices } from '@colonnade/bus/judge-processes';
 import { findLostHosts } from '@colonnade/bus/judge-services';
 import {
-  type Call,
+  buildUnknownFinding,
+  buildUnresponsiveFinding,
+  type CallContext,
   ColonnadeError,
-  type Finding,
+  type HealthFinding,
   tlsStatus,
   toColonnadeError,
-  unanswering,
-  unknownState,
 } from '@colonnade/contracts';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import type { Generator } from '../generated/generator.ts';
+import type { ValueGenerator } from '../generated/generator.ts';
 import { watchMasterSizes } from '../minions/counts.ts';
 import type { StateEvidence } from '../minions/states/evidence.ts';
 import { watchSilence } from '../minions/states/silence.ts';
-import type { Events } from '../telemetry.ts';
-import { estimateUnhandled, readBacklogs } from './backlogs.ts';
-import { findHearing } from './hearing.ts';
-import { readHooks } from './hook-problems.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { estimateUnhandledBytes, readBacklogs } from './backlogs.ts';
+import { classifyReportReception } from './hearing.ts';
+import { fetchHookEvidence } from './hook-problems.ts';
 import { readFleet } from './minion-problems.ts';
 import { expectOptionalServices } from './optional-services.ts';
-import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
+import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-problems.ts';
 
-export type Sources = SubscriberParts & {
+export type HealthSources = SubscriberCheckDeps & {
   bus: Pick<Bus, 'request' | 'survey' | 'readStream'>;
   config: Pick<PillarApiConfig, 'outboxMaxAgeMs' | 'masterSilenceS' | 'minionsPerMaster'>;
-  events: Pick<Events, 'examined' | 'jobFailed'>;
+  events: Pick<Telemetry, 'examined' | 'jobFailed'>;
   references: ReferenceCache;
   evidence: Pick<StateEvidence, 'gap'>;
-  findEmergencies(): Promise<Finding[]>;
-  findStuckProtections(): Promise<Finding[]>;
-  generator: Pick<Generator, 'lastPass'>;
+  findEmergencies(): Promise<HealthFinding[]>;
+  findStuckProtections(): Promise<HealthFinding[]>;
+  generator: Pick<ValueGenerator, 'lastPass'>;
 };
 /** Calls `create` only once in the life of the process, for whatever must be remembered between examinations. */
-export type Keep = <T>(create: (sources: Sources) => T) => T;
+export type GetOrCreate = <T>(create: (sources: HealthSources) => T) => T;
 /** The input of every check. Evidence that could not be read is empty or undefined. */
-export type Seen = Awaited<ReturnType<typeof collectEvidence>>;
+export type HealthEvidence = Awaited<ReturnType<typeof collectEvidence>>;
 
 const SURVEY_TTL_MS = 3000;
 const TRY_AGAIN = 'If this continues for more than a few seconds, run "colonnade status".';
 /** Waiting for a stream uses up the call's time budget, so the services are not asked either. */
 const STREAM_DEPENDENTS = ['streams', 'hook-runner', 'tls-rotator'] as const;
-const OUTAGES: Readonly<Record<string, Pick<Finding, 'part' | 'lacks'>>> = {
+const OUTAGES: Readonly<Record<string, Pick<HealthFinding, 'part' | 'lacks'>>> = {
   NATS: { part: 'nats', lacks: ['nats', 'vitals', ...STREAM_DEPENDENTS] },
   'The store': { part: 'store', lacks: ['store'] },
   'hook-runner': { part: 'hook-runner', lacks: ['hook-runner'] },
   'tls-rotator': { part: 'tls-rotator', lacks: ['tls-rotator'] },
 };
-const NO_SURVEY: Survey = {
+const NO_SURVEY: BusSurvey = {
   services: [],
   vitals: [],
   vitalsWindowMs: 0,
@@ -63,16 +63,19 @@ const NO_SURVEY: Survey = {
 const createInboxTracker = () => new Map<string, number>();
 
 /** Reads what the checks and the report share. A read that fails is listed in `failures`, and the others continue. */
-export async function collectEvidence(sources: Sources, getOrCreate: Keep, call: Call) {
+export async function collectEvidence(sources: HealthSources, getOrCreate: GetOrCreate, call: CallContext) {
   const { store, bus, events } = sources;
-  const failures = new Map<string, Finding>();
+  const failures = new Map<string, HealthFinding>();
   const tryRead = <T>(subject: string, promise: Promise<T>) =>
     promise.catch((error: unknown): undefined => {
       if (!(error instanceof ColonnadeError)) events.jobFailed('measureHealth', error);
       const detail = `${toColonnadeError(error).message}. ${TRY_AGAIN}`;
-      const outage = { ...unanswering(subject, `${subject} is unreachable`, detail), ...OUTAGES[subject] };
+      const outage = {
+        ...buildUnresponsiveFinding(subject, `${subject} is unreachable`, detail),
+        ...OUTAGES[subject],
+      };
       if (!failures.has(subject))
-        failures.set(subject, subject in OUTAGES ? outage : unknownState(subject, detail));
+        failures.set(subject, subject in OUTAGES ? outage : buildUnknownFinding(subject, detail));
     });
   const survey = await tryRead('NATS', getOrCreate(createCachedSurvey)());
   const { services, vitals, notes, storageFault } = survey ?? NO_SURVEY;
@@ -85,19 +88,19 @@ export async function collectEvidence(sources: Sources, getOrCreate: Keep, call:
     tryRead('The store', store.readOutbox(1)),
     tryRead(
       'The store',
-      getOrCreate(watchSilence)(findHearing(survey ?? NO_SURVEY, gap))
+      getOrCreate(watchSilence)(classifyReportReception(survey ?? NO_SURVEY, gap))
         .then(getOrCreate(watchMasterSizes))
         .then((sizes) => readFleet(store, sizes, gap)),
     ),
     tryRead('The store', examineSubscribers(sources, getOrCreate(createInboxTracker))),
     tryRead('The store', expectOptionalServices(store, services)),
     ifRunning('tls-rotator') && tryRead('tls-rotator', bus.request(tlsStatus, {}, call)),
-    ifRunning('hook-runner') && tryRead('hook-runner', readHooks(bus, call)),
+    ifRunning('hook-runner') && tryRead('hook-runner', fetchHookEvidence(bus, call)),
     intactSurvey && tryRead("the readers' oldest messages", readBacklogs(bus, intactSurvey)),
   ]);
   const inboxes = subscribers?.reached ?? [];
   const unhandled =
-    intactSurvey && (await tryRead('the waiting events', estimateUnhandled(bus, intactSurvey, inboxes)));
+    intactSurvey && (await tryRead('the waiting events', estimateUnhandledBytes(bus, intactSurvey, inboxes)));
   // This process answers too, so no vitals at all means that NATS did not pass the request on.
   const busEvidence = { nats: survey, vitals: vitals[0], streams: intactSurvey, 'hook-runner': hooks };
   const required = { ...busEvidence, store: outbox ?? fleet };
@@ -115,22 +118,22 @@ export async function collectEvidence(sources: Sources, getOrCreate: Keep, call:
     tls,
     hooks,
     unhandled,
-    silent: survey ? findSilent(survey, optional ?? []) : [],
+    silent: survey ? findUnresponsiveServices(survey, optional ?? []) : [],
     lostHosts: findLostHosts(vitals, notes.placement, pinged),
-    backlogs: backlogs ?? dateBacklogs(streams, consumers),
+    backlogs: backlogs ?? computeBacklogAges(streams, consumers),
     failures: [...failures.values()],
     missing: (Object.keys(required) as (keyof typeof required)[]).filter((source) => !required[source]),
   };
 }
 
-export function judgeStorage({ storageFault }: Seen): Finding[] {
+export function checkStreamStorage({ storageFault }: HealthEvidence): HealthFinding[] {
   if (storageFault === undefined) return [];
   const detail = `${storageFault}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
-  return [unanswering('NATS', 'A NATS stream is not responding', detail, STREAM_DEPENDENTS)];
+  return [buildUnresponsiveFinding('NATS', 'A NATS stream is not responding', detail, STREAM_DEPENDENTS)];
 }
 
 /** A survey queries every process, so callers within three seconds share the result. */
-function createCachedSurvey({ bus }: Sources): Bus['survey'] {
+function createCachedSurvey({ bus }: HealthSources): Bus['survey'] {
   let cached: { untilMs: number; found: ReturnType<Bus['survey']> } | undefined;
   return () => {
     if (cached === undefined || cached.untilMs < performance.now())

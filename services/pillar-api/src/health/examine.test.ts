@@ -6,8 +6,8 @@ import { createMetrics } from '@colonnade/service-kit';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { createHealthTelemetry } from '../health-telemetry.ts';
-import { createExaminer } from './examine.ts';
-import { reportHealth } from './report.ts';
+import { createHealthExaminer } from './examine.ts';
+import { buildHealthReport } from './report.ts';
 
 type Overrides = {
   vitals?: Partial<Vitals>[];
@@ -41,7 +41,7 @@ function createTestExaminer(store: object, overrides: Overrides) {
     notes: { certificates: [], placement: [], minimums: {} },
     ...overrides.survey,
   };
-  const examiner = createExaminer({
+  const examiner = createHealthExaminer({
     store: { ...store, ...overrides.store },
     bus: {
       survey: async () => survey,
@@ -55,10 +55,10 @@ function createTestExaminer(store: object, overrides: Overrides) {
     findEmergencies: async () => [],
     findStuckProtections: async () => [],
     ...overrides.parts,
-  } as unknown as Parameters<typeof createExaminer>[0]);
+  } as unknown as Parameters<typeof createHealthExaminer>[0]);
   return async () => {
     const examination = await examiner(startCall(60_000));
-    const report = reportHealth(examination, { access: { whole: new Set() } } as unknown as Principal);
+    const report = buildHealthReport(examination, { access: { whole: new Set() } } as unknown as Principal);
     const listTitles = (name: string) =>
       report.problems.filter(({ check }) => check === name).map((problem) => problem.title);
     return { ...report, titlesOf: listTitles, metrics: await metrics.render() };

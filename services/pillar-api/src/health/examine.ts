@@ -1,22 +1,22 @@
-import { runChecks } from '@colonnade/bus/health-checks';
-import { type Call, type Finding, withUnknowns } from '@colonnade/contracts';
-import { collectEvidence, type Keep, type Seen, type Sources } from './evidence.ts';
-import { CHECKS } from './list.ts';
+import { runHealthChecks } from '@colonnade/bus/health-checks';
+import { addUnknownFindings, type CallContext, type HealthFinding } from '@colonnade/contracts';
+import { collectEvidence, type GetOrCreate, type HealthEvidence, type HealthSources } from './evidence.ts';
+import { ALL_CHECKS } from './list.ts';
 
-export type Examination = Seen & { findings: Finding<string>[] };
+export type HealthExamination = HealthEvidence & { findings: HealthFinding<string>[] };
 /** Checks every component and updates the metrics. An unreachable component is reported as a finding, not an error. */
-export type Examine = (call: Call) => Promise<Examination>;
+export type HealthExaminer = (call: CallContext) => Promise<HealthExamination>;
 
-export function createExaminer(sources: Sources): Examine {
+export function createHealthExaminer(sources: HealthSources): HealthExaminer {
   const instances = new Map();
-  const getOrCreate: Keep = (create) =>
+  const getOrCreate: GetOrCreate = (create) =>
     instances.get(create) ?? instances.set(create, create(sources)).get(create);
   return async (call) => {
     const evidence = await collectEvidence(sources, getOrCreate, call);
-    const checkFindings = await runChecks(CHECKS, evidence, (error) =>
+    const checkFindings = await runHealthChecks(ALL_CHECKS, evidence, (error) =>
       sources.events.jobFailed('measureHealth', error),
     );
-    const findings = withUnknowns([...evidence.failures, ...checkFindings], evidence.missing);
+    const findings = addUnknownFindings([...evidence.failures, ...checkFindings], evidence.missing);
     sources.events.examined(findings);
     const reported = new Set(findings.flatMap(({ check, problem }) => (problem ? check : [])));
     return { ...evidence, findings: findings.filter(({ repeats }) => !repeats || !reported.has(repeats)) };

@@ -1,14 +1,14 @@
-import type { Check } from '@colonnade/bus/health-checks';
-import { adviseMoreSpace, eventNameOf, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
-import { namesService } from '../subscriptions/readers.ts';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
+import { getStreamCapacityAdvice, parseEventSubject, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { matchesService } from '../subscriptions/readers.ts';
 import { sampleBytesAfter } from './backlogs.ts';
-import type { Seen } from './evidence.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 const WARNING_RATIO = 0.1;
 /** Only the subscribers that are furthest behind are measured, because each takes several reads. */
 const MAX_MEASURED_SUBSCRIBERS = 10;
 
-export const fillingSubscribers: Check<Seen> = {
+export const subscriberBacklogCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'filling_subscriber',
   part: 'exchange',
   warnsWhen: `the events that are kept for one subscriber fill ${WARNING_RATIO * 100}% of \`${SERVICE_EVENTS_STREAM}\``,
@@ -21,7 +21,7 @@ export const fillingSubscribers: Check<Seen> = {
       .map(async ({ subscriber, handledUntil }) => {
         if (subscriber === undefined) return [];
         const isKept = (subject: string) =>
-          namesService(subscriber.wants.events, eventNameOf(subject).service ?? '');
+          matchesService(subscriber.wants.events, parseEventSubject(subject).service ?? '');
         const share = (await sampleBytesAfter(bus, stream, handledUntil(), isKept)) / stream.maxBytes;
         return share < WARNING_RATIO
           ? []
@@ -32,5 +32,5 @@ export const fillingSubscribers: Check<Seen> = {
 };
 
 function describeBacklog(service: string, share: number): string {
-  return `The subscriber ${service} is behind, and the events kept for it fill about ${Math.round(share * 100)}% of ${SERVICE_EVENTS_STREAM}. Publishers can be refused from 80%. "colonnade subscription get ${service}" shows why it is behind. If it is gone, run "colonnade subscription delete ${service}". ${adviseMoreSpace('service_events')}`;
+  return `The subscriber ${service} is behind, and the events kept for it fill about ${Math.round(share * 100)}% of ${SERVICE_EVENTS_STREAM}. Publishers can be refused from 80%. "colonnade subscription get ${service}" shows why it is behind. If it is gone, run "colonnade subscription delete ${service}". ${getStreamCapacityAdvice('service_events')}`;
 }

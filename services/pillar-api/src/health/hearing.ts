@@ -1,9 +1,12 @@
-import type { Survey } from '@colonnade/bus/health-checks';
-import type { Gap } from '../minions/states/evidence.ts';
-import type { Hearing } from '../minions/states/silence.ts';
+import type { BusSurvey } from '@colonnade/bus/health-checks';
+import type { EvidenceGap } from '../minions/states/evidence.ts';
+import type { ReportReception } from '../minions/states/silence.ts';
 
 /** Works out whether a master's report would reach the store right now. */
-export function findHearing({ services, vitals }: Survey, gap: Gap | undefined): Hearing {
+export function classifyReportReception(
+  { services, vitals }: BusSurvey,
+  gap: EvidenceGap | undefined,
+): ReportReception {
   // A process that was too slow to describe itself seems to have no abilities.
   const hasOlder = services.some(
     ({ name, description, abilities }) =>

@@ -1,17 +1,17 @@
 import type { Bus } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   clipText,
-  demote,
-  type Finding,
+  demoteToWarning,
+  formatQuantity,
   HEALTH_CHECKS,
+  type HealthFinding,
   type HookFolder,
   hooksGenerations,
   hooksHistory,
   hooksList,
   LIMITS,
-  plural,
-  quantity,
+  pluralize,
   toColonnadeError,
   VETO_EVENTS,
   type Vitals,
@@ -20,14 +20,14 @@ import {
 import type { z } from 'zod';
 
 type Run = z.output<typeof zHookRunView>;
-type HookEvidence = Awaited<ReturnType<typeof readHooks>>;
+type HookEvidence = Awaited<ReturnType<typeof fetchHookEvidence>>;
 
 const MAX_DETAIL_CHARS = 400;
 /** A shell exits with 126 or 127 if it can't execute or find a command. Runs have their exit code only in `reason`. */
 const CANNOT_RUN = /^(?:exit code 12[67]|could not be started)\b/u;
 
 /** @throws ColonnadeError `unavailable` */
-export async function readHooks(bus: Pick<Bus, 'request'>, call: Call) {
+export async function fetchHookEvidence(bus: Pick<Bus, 'request'>, call: CallContext) {
   const { events } = await bus.request(hooksList, {}, call);
   const eventsWithHooks = events.filter(({ hooks }) => hooks.length > 0);
   const histories = await Promise.all(
@@ -59,13 +59,13 @@ function findBrokenVetoes(hooks: HookFolder['hooks'], runs: readonly Run[]): Run
 }
 
 /** Reports hooks that failed in the past day and have not succeeded since. */
-export function judgeHooks({ events, histories }: HookEvidence): Finding[] {
+export function checkHooks({ events, histories }: HookEvidence): HealthFinding[] {
   return [...events.flatMap(checkFolder), ...histories.flatMap(({ runs }) => checkRuns(runs))];
 }
 
-export function judgeGeneration({ last }: HookEvidence): Finding[] {
+export function checkLastGeneration({ last }: HookEvidence): HealthFinding[] {
   if (last === undefined || (last.status === 'finished' && last.failed_count === 0)) return [];
-  const minionsKeep = plural(
+  const minionsKeep = pluralize(
     last.failed_count,
     'One minion keeps its',
     `${last.failed_count} minions keep their`,
@@ -77,12 +77,16 @@ export function judgeGeneration({ last }: HookEvidence): Finding[] {
     `Run "colonnade generation get ${last.id}" to see why.`,
   ];
   const detail = clipText(sentences.filter(Boolean).join('. '), MAX_DETAIL_CHARS);
-  const failed: Finding = { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } };
+  const failed: HealthFinding = {
+    check: 'generation',
+    about: 'last',
+    problem: { urgency: 'now', title, detail },
+  };
   return [last.failed_count > 0 ? { ...failed, repeats: 'rejected' } : failed];
 }
 
 /** Reports hooks that never run. Such a file may be a library that hooks share, so only a lost veto is a problem. */
-export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): Finding[] {
+export function checkSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_runner'>[]): HealthFinding[] {
   const skipped = vitals.flatMap(({ host, hook_runner }) =>
     (hook_runner?.skipped_hooks ?? []).map((hook) => ({
       hook,
@@ -94,27 +98,27 @@ export function judgeSkippedHooks(vitals: readonly Pick<Vitals, 'host' | 'hook_r
     const hosts = [...new Set(occurrences.map(({ host }) => host))].sort().join(', ');
     const title = `The hook ${hook} is skipped`;
     const detail = `On ${hosts}, run chmod +x on it, repair its link, or name its folder after an event in "colonnade hooks list". If you installed it with "colonnade deploy", do so in your hooks.d and apply again. To turn a hook off, add .disabled to its name, or empty the file. If other hooks source it, remove its #! line instead.`;
-    const finding: Finding = {
+    const finding: HealthFinding = {
       check: 'skipped_hook',
       about: hook,
       problem: { urgency: 'soon', title, detail },
     };
-    return occurrences.some(({ mayVeto }) => mayVeto) ? finding : demote(finding);
+    return occurrences.some(({ mayVeto }) => mayVeto) ? finding : demoteToWarning(finding);
   });
 }
 
 /** Reports service events whose hooks have not succeeded. A successful run for another event does not clear them. */
-export function judgeFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>[]): Finding[] {
+export function checkFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>[]): HealthFinding[] {
   const { waiting = 0, given_up: givenUp = 0 } =
     vitals.find((processVitals) => processVitals.failed_events)?.failed_events ?? {};
-  const findings: Finding[] = [];
+  const findings: HealthFinding[] = [];
   if (waiting > 0) {
-    const title = `hook-runner is retrying the failed hooks of ${quantity(waiting, 'event')}`;
+    const title = `hook-runner is retrying the failed hooks of ${formatQuantity(waiting, 'event')}`;
     const detail = 'Run "colonnade hooks history external-event" to see why they failed.';
     findings.push({ check: 'failed_events', about: 'retried', problem: { urgency: 'soon', title, detail } });
   }
   if (givenUp > 0) {
-    const title = `hook-runner has given up on the hooks of ${quantity(givenUp, 'event')}`;
+    const title = `hook-runner has given up on the hooks of ${formatQuantity(givenUp, 'event')}`;
     const detail =
       'Run "colonnade events dead" to see why. Fix the hook, then run "colonnade events retry-hooks NUMBER".';
     findings.push({ check: 'failed_events', about: 'given up', problem: { urgency: 'now', title, detail } });
@@ -122,7 +126,7 @@ export function judgeFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>
   return findings;
 }
 
-function checkFolder({ event, fault }: HookFolder): Finding[] {
+function checkFolder({ event, fault }: HookFolder): HealthFinding[] {
   if (fault === undefined) return [];
   const title = `hook-runner cannot read the hooks of ${event}`;
   const detail = `Every run of this event fails. Check that hooks.d/${event} is a folder that hook-runner may read.`;
@@ -130,7 +134,7 @@ function checkFolder({ event, fault }: HookFolder): Finding[] {
 }
 
 /** @param runs the runs of one event, newest first */
-function checkRuns(runs: readonly Run[]): Finding[] {
+function checkRuns(runs: readonly Run[]): HealthFinding[] {
   const failed = runs.find(
     (run, index) =>
       run.status === 'error' &&

@@ -1,4 +1,9 @@
-import { type BridgeKeyUse, describeOutdatedKey, type Finding, type Vitals } from '@colonnade/contracts';
+import {
+  type BridgeKeyUse,
+  describeOutdatedKey,
+  type HealthFinding,
+  type Vitals,
+} from '@colonnade/contracts';
 
 type Mergers = readonly Pick<Vitals, 'bridge_keys'>[];
 
@@ -20,7 +25,7 @@ export function listBridgeKeyUses(vitals: Mergers): BridgeKeyUse[] {
 }
 
 /** Returns one finding for each master that uses an old or unknown key. */
-export function judgeBridgeKeys(vitals: Mergers): Finding[] {
+export function checkBridgeKeys(vitals: Mergers): HealthFinding[] {
   const outdated = listBridgeKeyUses(vitals).filter(({ state }) => state !== 'current');
   return outdated
     .filter(({ master }, index) => outdated[index - 1]?.master !== master)

@@ -1,4 +1,4 @@
-import type { Finding, Vitals } from '@colonnade/contracts';
+import type { HealthFinding, Vitals } from '@colonnade/contracts';
 
 const ADVICE = 'Check that Redis is running, and look at the log and the REDIS settings of pillar-merger.';
 const OUT_OF_MEMORY =
@@ -9,10 +9,10 @@ const OUT_OF_MEMORY =
  * assumed to work, even if it is too old to report one or its vitals are late.
  * @param pinged the service of each process that answered a ping
  */
-export function judgeBridge(
+export function checkBridge(
   vitals: readonly Pick<Vitals, 'service' | 'host' | 'bridge_fault'>[],
   pinged: readonly string[],
-): Finding[] {
+): HealthFinding[] {
   const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
   const failing = mergers.filter((merger) => merger.bridge_fault !== undefined);
   if (failing[0] === undefined) return [];

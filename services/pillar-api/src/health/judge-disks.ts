@@ -1,12 +1,18 @@
-import { type Finding, HEALTH_CHECKS, type PartName, unknownState, type Vitals } from '@colonnade/contracts';
-import type { Seen } from './evidence.ts';
+import {
+  buildUnknownFinding,
+  HEALTH_CHECKS,
+  type HealthFinding,
+  type PartName,
+  type Vitals,
+} from '@colonnade/contracts';
+import type { HealthEvidence } from './evidence.ts';
 
 const MIB = 1024 * 1024;
 const FULL_BYTES = 16 * MIB;
 
 type DiskSpace = { freeBytes: number; totalBytes: number };
 
-export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
+export function checkDisks(vitals: readonly Vitals[]): HealthFinding[] {
   const findings = vitals.flatMap(({ service, host, disks }) =>
     disks.map(({ folder, free_bytes: freeBytes, total_bytes: totalBytes }) => ({
       ...checkDisk(`${service} on ${host}`, folder, { freeBytes, totalBytes }),
@@ -16,7 +22,7 @@ export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
   return [...new Map(findings.map((finding) => [finding.about, finding])).values()];
 }
 
-export async function judgeStoreDisk({ store }: Seen): Promise<Finding[]> {
+export async function checkStoreDisk({ store }: HealthEvidence): Promise<HealthFinding[]> {
   const disk = await store.readDisk?.();
   return disk ? [checkDisk('MongoDB', "the primary's dbPath", disk)] : [];
 }
@@ -25,7 +31,7 @@ export async function judgeStoreDisk({ store }: Seen): Promise<Finding[]> {
  * Reports a disk only if it is both mostly full and low on free bytes. Either test alone would raise false alarms on
  * very large or very small disks.
  */
-function checkDisk(about: string, folder: string, { freeBytes, totalBytes }: DiskSpace): Finding {
+function checkDisk(about: string, folder: string, { freeBytes, totalBytes }: DiskSpace): HealthFinding {
   const used = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;
   if (used < HEALTH_CHECKS.disk.limits.usedShare || freeBytes >= HEALTH_CHECKS.disk.limits.freeBytes)
     return { check: 'disk', about, used };
@@ -38,12 +44,12 @@ function checkDisk(about: string, folder: string, { freeBytes, totalBytes }: Dis
 }
 
 /** Reports the folders and certificate files that a process could not examine. */
-export function judgeUnreadable(
+export function checkUnreadablePaths(
   vitals: readonly Pick<Vitals, 'service' | 'host' | 'unreadable'>[],
-): Finding[] {
+): HealthFinding[] {
   return vitals.flatMap(({ service, host, unreadable = [] }) =>
     unreadable.map(({ path, cause }) =>
-      unknownState(
+      buildUnknownFinding(
         `${path} of ${service} on ${host}`,
         `Check that it exists and that ${service} can read it. Cause: ${cause}`,
       ),

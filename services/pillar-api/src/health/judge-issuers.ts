@@ -1,6 +1,6 @@
 import {
-  describeIssuerFaults,
-  type Finding,
+  describeIssuerFailures,
+  type HealthFinding,
   ISSUER_ADVICE,
   type IssuerState,
   type Vitals,
@@ -16,7 +16,7 @@ export function listIssuerStates(vitals: readonly Process[]): IssuerState[] {
 }
 
 /** Returns one finding for each issuer that some process cannot use. */
-export function judgeIssuers(vitals: readonly Process[]): Finding[] {
+export function checkIssuers(vitals: readonly Process[]): HealthFinding[] {
   const failing = listIssuerStates(vitals).filter(({ fault }) => fault !== null);
   return Array.from(
     Map.groupBy(failing, ({ issuer }) => issuer),
@@ -26,7 +26,7 @@ export function judgeIssuers(vitals: readonly Process[]): Finding[] {
       problem: {
         urgency: 'now',
         title: `Sign-in through ${issuer} fails`,
-        detail: `${describeIssuerFaults(states)}. ${ISSUER_ADVICE} Existing sign-ins and API tokens keep working.`,
+        detail: `${describeIssuerFailures(states)}. ${ISSUER_ADVICE} Existing sign-ins and API tokens keep working.`,
       },
     }),
   );

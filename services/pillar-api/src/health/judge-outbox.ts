@@ -1,7 +1,7 @@
-import type { Finding } from '@colonnade/contracts';
-import type { Seen } from './evidence.ts';
+import type { HealthFinding } from '@colonnade/contracts';
+import type { HealthEvidence } from './evidence.ts';
 
-export function judgeOutbox({ outbox: [oldest] = [], config }: Seen): Finding[] {
+export function checkOutbox({ outbox: [oldest] = [], config }: HealthEvidence): HealthFinding[] {
   const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
   if (ageMs <= config.outboxMaxAgeMs) return [];
   const title = `An event has waited ${Math.round(ageMs / 1000)} s for NATS`;

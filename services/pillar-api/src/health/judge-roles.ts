@@ -1,13 +1,13 @@
-import { type Finding, unanswering } from '@colonnade/contracts';
-import type { Seen } from './evidence.ts';
+import { buildUnresponsiveFinding, type HealthFinding } from '@colonnade/contracts';
+import type { HealthEvidence } from './evidence.ts';
 
 /** Reports that every pillar-api leaves events to another. */
-export function judgeRoles({ config, vitals, pinged }: Seen): Finding[] {
+export function checkApiRoles({ config, vitals, pinged }: HealthEvidence): HealthFinding[] {
   const apis = vitals.filter(({ service }) => service === 'pillar-api');
   // A process whose vitals came too late may be the one that delivers.
   const hasAll = apis.length >= Math.max(1, pinged.filter((name) => name === 'pillar-api').length);
   if (config.exchangeUrl === undefined || !hasAll || apis.some((api) => api.api_role !== 'api')) return [];
   const detail =
     'Every running pillar-api has API_ROLE=api, so subscribers get no events and services cannot publish over NATS. Start one with API_ROLE=events, or check its log.';
-  return [unanswering('Event delivery', 'No pillar-api delivers events', detail)];
+  return [buildUnresponsiveFinding('Event delivery', 'No pillar-api delivers events', detail)];
 }

@@ -1,4 +1,4 @@
-import { explainRootKeyCheck, type Finding, type Vitals } from '@colonnade/contracts';
+import { explainRootKeyCheck, type HealthFinding, type Vitals } from '@colonnade/contracts';
 
 const STATE_DESCRIPTIONS = {
   warning: 'may lose access to its root key',
@@ -7,8 +7,8 @@ const STATE_DESCRIPTIONS = {
 };
 
 /** Reports each crypto-kms whose last root key check found a problem. */
-export function judgeRootKey(vitals: readonly Pick<Vitals, 'host' | 'root_key'>[]): Finding[] {
-  return vitals.flatMap(({ host, root_key: check }): Finding[] => {
+export function checkRootKey(vitals: readonly Pick<Vitals, 'host' | 'root_key'>[]): HealthFinding[] {
+  return vitals.flatMap(({ host, root_key: check }): HealthFinding[] => {
     if (check === undefined || check.state === 'ok') return [];
     const urgency = check.state === 'warning' ? 'soon' : 'now';
     const title = `crypto-kms on ${host} ${STATE_DESCRIPTIONS[check.state]}`;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeOwnCertificates } from '@colonnade/bus/judge-ends';
-import { judgeRotation, judgeSourceEnd } from './judge-rotation.ts';
+import { checkOwnCertificates } from '@colonnade/bus/judge-ends';
+import { checkRotation, checkSourceExpiry } from './judge-rotation.ts';
 
 test('a Degraded IngressTLS is a problem, unless the only reason is an expiring certificate', () => {
   const check = (status: 'True' | 'False', reason: string) => {
     const conditions = [{ type: 'Degraded', status, reason, message: 'confirm it', since: '' }];
-    return judgeRotation({ name: 'common', conditions }).problem;
+    return checkRotation({ name: 'common', conditions }).problem;
   };
   assert.deepEqual(check('True', 'SourceUnconfirmed'), {
     urgency: 'now',
@@ -24,10 +24,10 @@ test("a source's expiry is judged by the stages that tls-rotator reports", () =>
   const source = { not_after: new Date(inDays(2)).toISOString() };
   const check = (warn: number, urgent: number) => {
     const expiry_stages = [{ name: 'common', warn_at_ms: inDays(warn), urgent_at_ms: inDays(urgent) }];
-    return judgeSourceEnd({ name: 'common', source }, [{ expiry_stages }])[0]?.problem?.urgency;
+    return checkSourceExpiry({ name: 'common', source }, [{ expiry_stages }])[0]?.problem?.urgency;
   };
   assert.deepEqual([check(0.5, 1), check(-1, 1), check(-2, -1)], [undefined, 'soon', 'now']);
-  assert.equal(judgeSourceEnd({ name: 'common', source }, [])[0]?.problem?.urgency, 'now');
+  assert.equal(checkSourceExpiry({ name: 'common', source }, [])[0]?.problem?.urgency, 'now');
 });
 
 test("one of the installation's own short-lived certificates is a problem only once its renewal is overdue", () => {
@@ -35,7 +35,7 @@ test("one of the installation's own short-lived certificates is a problem only o
     const certificates = [
       { name: 'NATS', is_ca: false, ends_at_ms: inDays(daysLeft), lifetime_ms: 6 * DAY_MS },
     ];
-    return judgeOwnCertificates([{ certificates }])[0]?.problem?.urgency;
+    return checkOwnCertificates([{ certificates }])[0]?.problem?.urgency;
   };
   assert.deepEqual([check(2), check(1), check(0.5), check(-1)], [undefined, 'soon', 'now', 'now']);
 });
@@ -45,7 +45,7 @@ test('a long-lived certificate of the installation is urgent in its last week', 
     const certificates = [
       { name: 'ca', is_ca: true, ends_at_ms: inDays(daysLeft), lifetime_ms: 3650 * DAY_MS },
     ];
-    return judgeOwnCertificates([{ certificates }])[0]?.problem?.urgency;
+    return checkOwnCertificates([{ certificates }])[0]?.problem?.urgency;
   };
   assert.deepEqual([check(15), check(8), check(6)], [undefined, 'soon', 'now']);
 });
@@ -56,7 +56,7 @@ test('a rotation that has been unfinished for an hour is a warning, unless it is
     return { type, status: 'False', reason, message: '', since } as const;
   };
   const check = (...conditions: ReturnType<typeof buildUnmetCondition>[]) =>
-    judgeRotation({ name: 'common', conditions }).problem?.urgency;
+    checkRotation({ name: 'common', conditions }).problem?.urgency;
   assert.equal(check(buildUnmetCondition('Ready', 'RollingOut', 2)), 'soon');
   assert.equal(check(buildUnmetCondition('Ready', 'RollingOut', 0)), undefined);
   assert.equal(check(buildUnmetCondition('Ready', 'Paused', 2)), undefined);

@@ -1,6 +1,12 @@
-import { judgeEnd } from '@colonnade/bus/judge-ends';
-import { type Finding, HEALTH_CHECKS, type TlsReport, unknownState, type Vitals } from '@colonnade/contracts';
-import type { Seen } from './evidence.ts';
+import { checkExpiry } from '@colonnade/bus/judge-ends';
+import {
+  buildUnknownFinding,
+  HEALTH_CHECKS,
+  type HealthFinding,
+  type TlsReport,
+  type Vitals,
+} from '@colonnade/contracts';
+import type { HealthEvidence } from './evidence.ts';
 
 /** The `Degraded` reasons under which the rotation continues and at least some clients still work. */
 const WARNING_REASONS = new Set([
@@ -14,20 +20,20 @@ const WARNING_REASONS = new Set([
 /** The `Ready` reasons under which a rotation is meant to wait. */
 const PLANNED_WAITS = new Set(['Paused', 'SourceNotYetValid']);
 
-export function judgeRotations({ tls, vitals }: Seen): Finding[] {
+export function checkRotations({ tls, vitals }: HealthEvidence): HealthFinding[] {
   const { items = [], leader } = tls ?? {};
   const findings = [
-    ...items.flatMap((report) => judgeSourceEnd(report, vitals)),
-    ...items.map(judgeRotation),
+    ...items.flatMap((report) => checkSourceExpiry(report, vitals)),
+    ...items.map(checkRotation),
   ];
   if (leader !== null) return findings;
   const detail =
     'Either tls-rotator cannot reach Kubernetes, or none of its replicas leads. Run "colonnade tls status" to see which, and check its log.';
-  return [...findings, unknownState('the current state of the rotations', detail, ['tls-rotator'])];
+  return [...findings, buildUnknownFinding('the current state of the rotations', detail, ['tls-rotator'])];
 }
 
 /** Reports a `Degraded` or unfinished IngressTLS. The condition's message names the command to run. */
-export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'conditions'>): Finding {
+export function checkRotation({ name, conditions }: Pick<TlsReport, 'name' | 'conditions'>): HealthFinding {
   const finding = { check: 'rotation', about: name } as const;
   const degraded = conditions.find(({ type, status }) => type === 'Degraded' && status === 'True');
   // Certificate expiration has its own check.
@@ -38,7 +44,7 @@ export function judgeRotation({ name, conditions }: Pick<TlsReport, 'name' | 'co
   return { ...finding, problem: { urgency: WARNING_REASONS.has(reason) ? 'soon' : 'now', title, detail } };
 }
 
-function findUnfinished(name: string, conditions: TlsReport['conditions']): Finding['problem'] {
+function findUnfinished(name: string, conditions: TlsReport['conditions']): HealthFinding['problem'] {
   const findUnmet = (conditionType: string) =>
     conditions.find(({ type, status }) => type === conditionType && status === 'False');
   const ready = findUnmet('Ready');
@@ -51,10 +57,10 @@ function findUnfinished(name: string, conditions: TlsReport['conditions']): Find
 }
 
 /** Checks when a source expires. An older tls-rotator reports no stages, so its certificates count as long-lived. */
-export function judgeSourceEnd(
+export function checkSourceExpiry(
   { name, source }: Pick<TlsReport, 'name'> & { source: Pick<TlsReport['source'], 'not_after'> },
   vitals: readonly Pick<Vitals, 'expiry_stages'>[],
-): Finding[] {
+): HealthFinding[] {
   // A source that has never been valid makes its IngressTLS `Degraded`.
   if (source.not_after === undefined) return [];
   const expiresAtMs = Date.parse(source.not_after);
@@ -63,7 +69,7 @@ export function judgeSourceEnd(
     .find((candidate) => candidate.name === name);
   const urgentAtMs = stages?.urgent_at_ms ?? expiresAtMs - HEALTH_CHECKS.ingress_certificate.limits.urgentMs;
   return [
-    judgeEnd('ingress_certificate', name, expiresAtMs, {
+    checkExpiry('ingress_certificate', name, expiresAtMs, {
       ...(stages && { warnAtMs: stages.warn_at_ms }),
       urgentAtMs,
     }),

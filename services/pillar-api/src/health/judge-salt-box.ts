@@ -1,19 +1,24 @@
-import { type Finding, quantity, unanswering, type Vitals } from '@colonnade/contracts';
+import {
+  buildUnresponsiveFinding,
+  formatQuantity,
+  type HealthFinding,
+  type Vitals,
+} from '@colonnade/contracts';
 
 /** Returns a single finding for all the mergers that should answer on Salt.Box's channel but cannot. */
-export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): Finding[] {
+export function checkSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): HealthFinding[] {
   const failing = vitals.filter((report) => report.salt_box_fault !== undefined);
   if (failing[0] === undefined) return [];
   const hosts = [...new Set(failing.map(({ host }) => host))].sort().join(', ');
   const title = `pillar-merger on ${hosts} cannot answer Salt.Box's masters`;
   const advice = "Check Salt.Box's Redis, and the SALT_BOX_REDIS settings of pillar-merger.";
-  return [unanswering("Salt.Box's Redis", title, `${advice} ${failing[0].salt_box_fault}`)];
+  return [buildUnresponsiveFinding("Salt.Box's Redis", title, `${advice} ${failing[0].salt_box_fault}`)];
 }
 
 /** Reports subscribers of Salt.Box's channel that aren't mergers, because a master accepts whichever reply comes first. */
-export function judgeSaltBoxListeners(
+export function checkSaltBoxListeners(
   vitals: readonly Pick<Vitals, 'salt_box_fault' | 'salt_box_subscribers'>[],
-): Finding[] {
+): HealthFinding[] {
   const counts = vitals.flatMap((report) => report.salt_box_subscribers ?? []);
   if (counts.length === 0) return [];
   // A merger with a fault may still be subscribed.
@@ -22,6 +27,6 @@ export function judgeSaltBoxListeners(
   const subscribers = Math.min(...counts);
   if (subscribers <= mergers) return [];
   const title = 'Salt.Box may still be answering pillar requests';
-  const detail = `Its channel has ${subscribers} subscribers but only ${quantity(mergers, 'merger')}, so minions can get Salt.Box's old pillars. Set the replicas of saltbox-core-faststream-redis to 0 in a Compose override, because a stopped container comes back after a reboot. A merger that is restarting, hung or older than 0.4.0 also counts as an extra subscriber.`;
+  const detail = `Its channel has ${subscribers} subscribers but only ${formatQuantity(mergers, 'merger')}, so minions can get Salt.Box's old pillars. Set the replicas of saltbox-core-faststream-redis to 0 in a Compose override, because a stopped container comes back after a reboot. A merger that is restarting, hung or older than 0.4.0 also counts as an extra subscriber.`;
   return [{ check: 'salt_box', about: "Salt.Box's channel", problem: { urgency: 'now', title, detail } }];
 }

@@ -1,5 +1,5 @@
-import { type Finding, HEALTH_CHECKS } from '@colonnade/contracts';
-import { viewTime } from '../estate/view-fields.ts';
+import { HEALTH_CHECKS, type HealthFinding } from '@colonnade/contracts';
+import { toIsoTime } from '../estate/view-fields.ts';
 import { isAllowedOrigin } from '../subscriptions/webhook.ts';
 import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
 
@@ -8,13 +8,13 @@ import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
  * neither.
  * @param oldestAtMs when the oldest event entered its inbox, or undefined if the inbox is empty
  */
-export function judgeWebhook(
+export function checkWebhookDelivery(
   about: string,
   state: WebhookState,
   oldestAtMs: number | undefined,
   origins: readonly string[] | undefined,
-): Finding[] {
-  const toFindings = (symptom: string, detail: string, urgency: 'now' | 'soon' = 'now'): Finding[] => [
+): HealthFinding[] {
+  const toFindings = (symptom: string, detail: string, urgency: 'now' | 'soon' = 'now'): HealthFinding[] => [
     {
       check: 'webhook',
       about,
@@ -32,13 +32,13 @@ export function judgeWebhook(
   const { failingMs, waitMs } = HEALTH_CHECKS.webhook.limits;
   if (isPaused(state) && pausedUntilMs - failingSinceMs >= failingMs)
     return toFindings(
-      `is paused until ${viewTime(pausedUntilMs)}`,
+      `is paused until ${toIsoTime(pausedUntilMs)}`,
       `Run ${getCommand} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
     );
   if (oldestAtMs === undefined) return [];
   const advice = `Run ${getCommand} to see why. Once the receiver works, waiting events are sent within minutes.`;
   if (failedMs - failingSinceMs >= failingMs)
-    return toFindings(`has failed since ${viewTime(failingSinceMs)}`, advice);
+    return toFindings(`has failed since ${toIsoTime(failingSinceMs)}`, advice);
   if (failedMs < oldestAtMs || Date.now() - oldestAtMs < waitMs) return [];
-  return toFindings(`has not accepted an event from ${viewTime(oldestAtMs)}`, advice, 'soon');
+  return toFindings(`has not accepted an event from ${toIsoTime(oldestAtMs)}`, advice, 'soon');
 }

@@ -1,21 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ConsumerLag, type Exchange, findUnstored, type StreamEnds } from '@colonnade/bus';
-import { judgeCopies, judgeFill, judgeReaders } from '@colonnade/bus/judge-streams';
-import type { Finding } from '@colonnade/contracts';
+import { type ConsumerLag, type Exchange, findStalledStreams, type StreamBounds } from '@colonnade/bus';
+import { checkReaders, checkReplicas, checkStreamUsage } from '@colonnade/bus/judge-streams';
+import type { HealthFinding } from '@colonnade/contracts';
 import { readInboxReaders } from '../subscriptions/readers.ts';
-import { judgeBridge } from './judge-bridge.ts';
-import { judgeDisks } from './judge-disks.ts';
-import { judgeWebhook } from './judge-webhook.ts';
-import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
+import { checkBridge } from './judge-bridge.ts';
+import { checkDisks } from './judge-disks.ts';
+import { checkWebhookDelivery } from './judge-webhook.ts';
+import { examineSubscribers, type SubscriberCheckDeps } from './subscriber-problems.ts';
 
 const GIB = 1024 ** 3;
-const listTitles = (findings: readonly Finding[]) => findings.flatMap(({ problem }) => problem?.title ?? []);
+const listTitles = (findings: readonly HealthFinding[]) =>
+  findings.flatMap(({ problem }) => problem?.title ?? []);
 
 test('losing Redis is urgent only if every merger reports it', () => {
   const silent = { service: 'pillar-merger', host: 'a' };
   const failing = { service: 'pillar-merger', host: 'b', bridge_fault: 'not connected' };
-  const getUrgency = (...args: Parameters<typeof judgeBridge>) => judgeBridge(...args)[0]?.problem?.urgency;
+  const getUrgency = (...args: Parameters<typeof checkBridge>) => checkBridge(...args)[0]?.problem?.urgency;
   assert.equal(getUrgency([], []), undefined);
   assert.equal(getUrgency([silent], ['pillar-merger']), undefined);
   assert.equal(getUrgency([failing, { service: 'pillar-api', host: 'a' }], ['pillar-merger']), 'now');
@@ -26,7 +27,7 @@ test('losing Redis is urgent only if every merger reports it', () => {
 test('a reader is a problem when it is absent, but not while it is working', () => {
   const check = (lag: Partial<ConsumerLag>, silent: string[] = []) => {
     const idle = { pending: 0, unacknowledged: 0, readers: 0, redelivered: 0, handledSeq: 0 };
-    return listTitles(judgeReaders([{ stream: 'AUDIT', name: 'file', ...idle, ...lag }], silent));
+    return listTitles(checkReaders([{ stream: 'AUDIT', name: 'file', ...idle, ...lag }], silent));
   };
   assert.deepEqual(check({ pending: 10_000, readers: 1 }), []);
   assert.deepEqual(check({ pending: 5 }), ['No audit-sink is writing the audit log']);
@@ -39,11 +40,11 @@ test('does not advise starting a server or a reader on a host that is down', () 
   const idle = { stream: 'AUDIT', pending: 5, unacknowledged: 0, readers: 0, redelivered: 0, handledSeq: 0 };
   const readers = ['file', 'copy'].map((name) => ({ ...idle, name }));
   const placement = ['a', 'b'].map((host) => ({ service: 'audit-sink', host }));
-  const [first, copy] = judgeReaders(readers, [], placement, ['a']);
+  const [first, copy] = checkReaders(readers, [], placement, ['a']);
   assert.equal(first?.problem?.title, 'No audit-sink is writing the first audit log');
   assert.match(String(first?.problem?.detail), /^Its host, a, does not answer/u);
   assert.match(String(copy?.problem?.detail), /^Start the audit-sink with AUDIT_LOG_COPY/u);
-  const [lost, stopped] = judgeCopies('NATS server', [{ behind: ['a', 'b'] }], ['a']);
+  const [lost, stopped] = checkReplicas('NATS server', [{ behind: ['a', 'b'] }], ['a']);
   assert.match(String(lost?.problem?.detail), /MongoDB, Redis and Sentinel.*Bring the host back/u);
   assert.match(String(stopped?.problem?.detail), /start the server/u);
 });
@@ -51,7 +52,7 @@ test('does not advise starting a server or a reader on a host that is down', () 
 test('AUDIT is a problem once it is 10% full, and the report estimates the time left', () => {
   const check = (name: string, percent: number, hours: number) => {
     const stream = { name, bytes: percent, maxBytes: 100, firstAtMs: Date.now() - hours * 3_600_000 };
-    return judgeFill([stream], { reader: '', bytes: 0 })[0]?.problem?.detail ?? '';
+    return checkStreamUsage([stream], { reader: '', bytes: 0 })[0]?.problem?.detail ?? '';
   };
   assert.deepEqual([check('AUDIT', 9, 1), check('EVENTS', 50, 1)], ['', '']);
   assert.match(check('AUDIT', 20, 2.1), /full in about 8 hours/u);
@@ -62,7 +63,7 @@ test('a large disk with free space and a nearly empty small disk are both fine',
   const check = (freeGib: number, totalGib: number) => {
     const disks = [{ folder: '/state', free_bytes: freeGib * GIB, total_bytes: totalGib * GIB }];
     const rest = { certificates: [], master_tokens: [], unanswered: [] };
-    return listTitles(judgeDisks([{ service: 'audit-sink', host: 'a', disks, ...rest }]));
+    return listTitles(checkDisks([{ service: 'audit-sink', host: 'a', disks, ...rest }]));
   };
   assert.deepEqual([check(50, 1000), check(0.9, 1)], [[], []]);
   assert.deepEqual(check(1, 10), ['The disk of audit-sink on a has 1024 MiB free']);
@@ -71,21 +72,23 @@ test('a large disk with free space and a nearly empty small disk are both fine',
 test('a stream is reported as not storing only if it has one copy and has stored nothing since it failed to answer', () => {
   const vitals = [{ unanswered: [{ stream: 'AUDIT', sent_at_ms: 100 }] }];
   const find = (copies: number, lastAtMs: number) =>
-    findUnstored([{ name: 'AUDIT', copies, lastAtMs }], vitals);
+    findStalledStreams([{ name: 'AUDIT', copies, lastAtMs }], vitals);
   assert.deepEqual([find(1, 99), find(1, 101), find(3, 99)], [['AUDIT'], [], []]);
 });
 
 test('the service event stream is urgent as soon as one service could be rejected', () => {
   const check = (used: number) =>
-    judgeFill([{ name: 'EVENTS_EXTERNAL', bytes: GIB, maxBytes: GIB }], { reader: 'a', bytes: used * GIB })[0]
-      ?.problem?.urgency;
+    checkStreamUsage([{ name: 'EVENTS_EXTERNAL', bytes: GIB, maxBytes: GIB }], {
+      reader: 'a',
+      bytes: used * GIB,
+    })[0]?.problem?.urgency;
   assert.deepEqual([0.6, 0.75, 0.795].map(check), [undefined, 'soon', 'now']);
 });
 
 test('a webhook is a problem if it is not allowed, has long been failing or paused, or refuses an old event', () => {
   const [url, now, minute] = ['https://a.example/events', Date.now(), 60_000];
   const check = (state: object, oldestAtMs?: number, origins = ['https://a.example']) =>
-    judgeWebhook('shop', { url, error: { why: '', atMs: now }, ...state }, oldestAtMs, origins)
+    checkWebhookDelivery('shop', { url, error: { why: '', atMs: now }, ...state }, oldestAtMs, origins)
       .map(({ problem }) => `${problem?.urgency}: ${problem?.title}`)
       .join();
   assert.match(check({}, undefined, []), /is not allowed/u);
@@ -116,7 +119,7 @@ test('while the exchange is missing or unreachable, every event since a subscrip
     [undefined, 'There are subscriptions, but no exchange'],
     ['nats://exchange', 'The exchange is unreachable'],
   ]) {
-    const deps = { store, subscriptions, config: { exchangeUrl } } as unknown as SubscriberParts;
+    const deps = { store, subscriptions, config: { exchangeUrl } } as unknown as SubscriberCheckDeps;
     const { findings, reached } = await examineSubscribers(deps, new Map());
     const positions = reached.map(({ reader, handledUntil }) => [reader, handledUntil()]);
     assert.deepEqual([listTitles(findings), positions], [[title], [['the exchange', 5]]]);
@@ -127,11 +130,15 @@ test('the health report and a rejected publisher both learn why an inbox cannot 
   const inbox = { readFill: () => Promise.reject(new Error('stream is offline')) };
   const exchange = { inboxOf: () => inbox, listCopies: async () => [] } as unknown as Exchange;
   const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };
-  const deps = { store, subscriptions, config: { exchangeUrl: 'nats://a' } } as unknown as SubscriberParts;
+  const deps = {
+    store,
+    subscriptions,
+    config: { exchangeUrl: 'nats://a' },
+  } as unknown as SubscriberCheckDeps;
   const { findings } = await examineSubscribers(deps, new Map());
   assert.deepEqual(listTitles(findings), ['The inbox of billing cannot be read']);
   assert.match(findings[0]?.problem?.detail ?? '', /stream is offline/u);
-  const [reader] = await readInboxReaders(deps.store, exchange, { createdMs: 0 } as StreamEnds);
+  const [reader] = await readInboxReaders(deps.store, exchange, { createdMs: 0 } as StreamBounds);
   assert.match(reader?.why ?? '', /stream is offline/u);
 });
 
@@ -142,7 +149,11 @@ test('an inbox that stays missing is a problem, but one that is being created is
   const inbox = { readFill: async () => ({ subscription: 'earlier' }) };
   const exchange = { inboxOf: () => inbox, listCopies: async () => [] };
   const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };
-  const deps = { store, subscriptions, config: { exchangeUrl: 'nats://a' } } as unknown as SubscriberParts;
+  const deps = {
+    store,
+    subscriptions,
+    config: { exchangeUrl: 'nats://a' },
+  } as unknown as SubscriberCheckDeps;
   const missingSince = new Map();
   const readTitlesAt = async (ms: number, currentDeps = deps) => {
     nowMs = ms;
@@ -153,13 +164,13 @@ test('an inbox that stays missing is a problem, but one that is being created is
   const unsubscribed = {
     ...deps,
     store: { listServices: async () => ({ rows: [] }) },
-  } as unknown as SubscriberParts;
+  } as unknown as SubscriberCheckDeps;
   assert.deepEqual([await readTitlesAt(70_000, unsubscribed), await readTitlesAt(80_000)], [[], []]);
 });
 
 test('a full Redis is not mistaken for one that has stopped', () => {
   const bridge_fault = "Redis: OOM command not allowed when used memory > 'maxmemory'.";
-  const [finding] = judgeBridge([{ service: 'pillar-merger', host: 'a', bridge_fault }], []);
+  const [finding] = checkBridge([{ service: 'pillar-merger', host: 'a', bridge_fault }], []);
   assert.match(String(finding?.problem?.detail), /out of memory.*raise maxmemory/u);
   assert.doesNotMatch(String(finding?.problem?.detail), /Check that Redis is running/u);
 });

@@ -1,17 +1,17 @@
-import type { Check } from '@colonnade/bus/health-checks';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { KMS_STATE_STREAM, LIMITS } from '@colonnade/contracts';
 import type { MasterRecord, ServiceRecord } from '@colonnade/estate-store';
-import { isLive, isSignIn } from '../auth/api-token.ts';
-import { everyRow } from '../estate/estate.ts';
-import { viewTime } from '../estate/view-fields.ts';
+import { isSignIn, isTokenLive } from '../auth/api-token.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
 import { hasExpired, readCredentials } from '../identity/credentials.ts';
-import type { Seen } from './evidence.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 type LimitUsage = { holder: string; things: string; count: number; limit: number; advice: string };
 
 const WARN_SHARE = 0.8;
 
-export const fillingLimits: Check<Seen> = {
+export const limitUsageCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'limit',
   needs: ['store'],
   warnsWhen:
@@ -20,7 +20,7 @@ export const fillingLimits: Check<Seen> = {
     const usages: LimitUsage[] = [];
     for (const master of await evidence.store.listMasters())
       usages.push(...measureMinions(evidence, master), ...(await measureTokens(evidence, master)));
-    for await (const service of everyRow(evidence.store.listServices))
+    for await (const service of iterateRows(evidence.store.listServices))
       usages.push(...(await measureEnrollments(evidence, service)));
     usages.push(await measureSchemas(evidence), await measureSignIns(evidence), measureKmsState(evidence));
     return usages
@@ -32,18 +32,21 @@ export const fillingLimits: Check<Seen> = {
   },
 };
 
-export const adviseRoom = (master: string): string =>
+export const describeMinionLimitFix = (master: string): string =>
   `Delete retired minions with "colonnade minion delete ${master} --unseen 30d", or raise MINIONS_PER_MASTER.`;
 
 /** The limit applies only to automatic registration. */
-function measureMinions({ fleet, config }: Seen, { id, onUnknownMinion }: MasterRecord): LimitUsage[] {
+function measureMinions(
+  { fleet, config }: HealthEvidence,
+  { id, onUnknownMinion }: MasterRecord,
+): LimitUsage[] {
   const count = fleet?.sizes.get(id);
   if (onUnknownMinion === 'refuse' || count === undefined) return [];
-  const advice = `At the limit, new hosts get no pillar. ${adviseRoom(id)}`;
+  const advice = `At the limit, new hosts get no pillar. ${describeMinionLimitFix(id)}`;
   return [{ holder: `master ${id}`, things: 'minions', count, limit: config.minionsPerMaster, advice }];
 }
 
-async function measureTokens({ store }: Seen, master: MasterRecord): Promise<LimitUsage[]> {
+async function measureTokens({ store }: HealthEvidence, master: MasterRecord): Promise<LimitUsage[]> {
   const limit = LIMITS.tokensPerMaster;
   if (master.tokenIds.length < WARN_SHARE * limit) return [];
   const count = (await readCredentials(store, master.tokenIds)).filter((token) => !hasExpired(token)).length;
@@ -52,7 +55,7 @@ async function measureTokens({ store }: Seen, master: MasterRecord): Promise<Lim
 }
 
 async function measureEnrollments(
-  { store }: Seen,
+  { store }: HealthEvidence,
   { id, enrolmentIds }: ServiceRecord,
 ): Promise<LimitUsage[]> {
   const limit = LIMITS.enrolmentsPerService;
@@ -62,27 +65,27 @@ async function measureEnrollments(
     .flatMap(({ id: sid, usedAtMs }) => (usedAtMs === undefined ? [] : { sid, usedAtMs }))
     .sort((a, b) => a.usedAtMs - b.usedAtMs);
   const advice = idlest
-    ? `One was last used over HTTP at ${viewTime(idlest.usedAtMs)}. If its host is retired, run "colonnade service unenrol ${id} ${idlest.sid}".`
+    ? `One was last used over HTTP at ${toIsoTime(idlest.usedAtMs)}. If its host is retired, run "colonnade service unenrol ${id} ${idlest.sid}".`
     : `List them with "colonnade service get ${id}", and delete those of retired hosts with "colonnade service unenrol".`;
   return [{ holder: `service ${id}`, things: 'enrollments', count: valid.length, limit, advice }];
 }
 
-async function measureSchemas({ store }: Seen): Promise<LimitUsage> {
+async function measureSchemas({ store }: HealthEvidence): Promise<LimitUsage> {
   const advice = 'Delete those that you no longer need with "colonnade schema delete".';
   const count = await store.countSchemas();
   return { holder: 'estate', things: 'schemas', count, limit: LIMITS.pillarSchemas, advice };
 }
 
-async function measureSignIns({ store }: Seen): Promise<LimitUsage> {
+async function measureSignIns({ store }: HealthEvidence): Promise<LimitUsage> {
   const count = (await store.listTokens()).filter(
-    (token) => isSignIn(token) && isLive(token, Date.now()),
+    (token) => isSignIn(token) && isTokenLive(token, Date.now()),
   ).length;
   const advice = 'Have CI jobs end with "colonnade logout", or lower life_s in the sign-in file.';
   return { holder: 'installation', things: 'sign-ins', count, limit: LIMITS.signIns, advice };
 }
 
 /** The stream holds one snapshot in base64, which reaches its own limit long before the stream is full. */
-function measureKmsState({ streams }: Seen): LimitUsage {
+function measureKmsState({ streams }: HealthEvidence): LimitUsage {
   const bytes = 0.75 * (streams.find(({ name }) => name === KMS_STATE_STREAM)?.bytes ?? 0);
   return {
     holder: 'state of crypto-kms',

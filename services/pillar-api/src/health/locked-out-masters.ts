@@ -1,7 +1,7 @@
-import { type Finding, HEALTH_CHECKS, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
-import { readHosts } from '@colonnade/estate-store';
-import { viewTime } from '../estate/view-fields.ts';
-import type { Seen } from './evidence.ts';
+import { HEALTH_CHECKS, type HealthFinding, masterRedisUser, type RedisRefusal } from '@colonnade/contracts';
+import { parseMasterHosts } from '@colonnade/estate-store';
+import { toIsoTime } from '../estate/view-fields.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 const { pastMs, servedMs } = HEALTH_CHECKS.locked_out.limits;
 const { skewMs } = HEALTH_CHECKS.clock.limits;
@@ -10,7 +10,7 @@ const { skewMs } = HEALTH_CHECKS.clock.limits;
  * Finds the masters that Redis has refused since their last pillar. A master that is being served is never reported,
  * because the refusal could be anyone's attempt to use its name. One without a report is too new to be judged.
  */
-export function judgeLockedOut({ fleet, vitals }: Seen): Finding[] {
+export function checkLockedOutMasters({ fleet, vitals }: HealthEvidence): HealthFinding[] {
   if (!fleet?.isHeard) return [];
   const { masters, reports, nowMs } = fleet;
   const refusals = vitals.flatMap((report) => report.redis_refusals ?? []);
@@ -22,14 +22,14 @@ export function judgeLockedOut({ fleet, vitals }: Seen): Finding[] {
     const { servedAtMs = 0, seenAtMs = nowMs } = reports[index] ?? {};
     if (refusal === undefined || nowMs - refusal.at_ms > pastMs || nowMs - servedAtMs < servedMs) return [];
     // A report needs the same password and permissions as a request.
-    const { hosts } = readHosts(reports[index]);
+    const { hosts } = parseMasterHosts(reports[index]);
     if (hosts.length > 0 && hosts.every(({ atMs }) => atMs > refusal.at_ms)) return [];
     // Another merger, with its own clock, may have served the master.
     return refusal.at_ms > (servedAtMs || seenAtMs) + skewMs ? describeRefusal(refusal) : [];
   });
 }
 
-function describeRefusal({ master, kind, at_ms }: RedisRefusal): Finding {
+function describeRefusal({ master, kind, at_ms }: RedisRefusal): HealthFinding {
   const user = masterRedisUser(master);
   const { urgency, title, fix } =
     kind === 'password'
@@ -43,6 +43,6 @@ function describeRefusal({ master, kind, at_ms }: RedisRefusal): Finding {
           title: `Redis denies the requests of the master ${master}`,
           fix: `Restore the line for ${user} from its users.acl, and check the master's "username" and "master" options. "ACL LOG" shows what was denied.`,
         } as const);
-  const detail = `This last happened at ${viewTime(at_ms)}, and the master has received no pillar since. ${fix} Then run "salt-run pillar.show_pillar MINION" on the master.`;
+  const detail = `This last happened at ${toIsoTime(at_ms)}, and the master has received no pillar since. ${fix} Then run "salt-run pillar.show_pillar MINION" on the master.`;
   return { check: 'locked_out', about: master, problem: { urgency, title, detail } };
 }

@@ -1,13 +1,13 @@
 import {
   clipText,
-  type Finding,
+  formatQuantity,
   HEALTH_CHECKS,
+  type HealthFinding,
   type LockoutCause,
-  quantity,
-  REPLACE_MASTER_TOKEN,
+  REPLACE_MASTER_TOKEN_ADVICE,
 } from '@colonnade/contracts';
-import { type HostReport, type MasterHosts, readHosts } from '@colonnade/estate-store';
-import type { Seen } from './evidence.ts';
+import { type HostReport, type MasterHosts, parseMasterHosts } from '@colonnade/estate-store';
+import type { HealthEvidence } from './evidence.ts';
 
 const { recentMs } = HEALTH_CHECKS.master_fault.limits;
 const MAX_DETAIL_CHARS = 3000;
@@ -16,14 +16,14 @@ const ENROLL_ADVICE = 'enroll the host again with "colonnade master enrol MASTER
 const LOCKOUT_MESSAGES: Readonly<Record<LockoutCause, string>> = {
   token: "has no usable token. Check its token_file, and see the master's log for the cause.",
   identity: `has no valid identity. Check that its colonnade_identity engine runs and can reach api_url, or ${ENROLL_ADVICE}.`,
-  refused: `has an expired, revoked or invalid token. ${REPLACE_MASTER_TOKEN} If it uses an identity, ${ENROLL_ADVICE}.`,
+  refused: `has an expired, revoked or invalid token. ${REPLACE_MASTER_TOKEN_ADVICE} If it uses an identity, ${ENROLL_ADVICE}.`,
   clock: "has a clock that is more than five minutes off. Synchronize it with the mergers' clocks.",
 };
 
 /** Repeats the faults that masters report about themselves. */
-export function judgeMasterFaults({ fleet }: Seen): Finding[] | undefined {
-  return fleet?.masters.flatMap((master, index): Finding[] => {
-    const { hosts, lockout } = readHosts(fleet.reports[index]);
+export function checkMasterFaults({ fleet }: HealthEvidence): HealthFinding[] | undefined {
+  return fleet?.masters.flatMap((master, index): HealthFinding[] => {
+    const { hosts, lockout } = parseMasterHosts(fleet.reports[index]);
     const isRecent = ({ atMs }: { atMs: number }) => Math.abs(fleet.nowMs - atMs) < recentMs;
     const problems = hosts.filter(isRecent).flatMap((host) => describeHostProblems(master, host));
     if (lockout !== undefined && isRecent(lockout)) problems.unshift(describeLockout(master, lockout));
@@ -44,6 +44,6 @@ function describeHostProblems(master: string, { host, configFault, causes = [] }
     .filter(({ cause }) => cause === 'inventory_token')
     .map(
       ({ count }) =>
-        `Its host ${host} could not send the grains of ${quantity(count, 'minion')}, because the token in inventory_token_file is unreadable, expired or revoked. Replace it with one from "colonnade token create NAME --inventories-of ${master}".`,
+        `Its host ${host} could not send the grains of ${formatQuantity(count, 'minion')}, because the token in inventory_token_file is unreadable, expired or revoked. Replace it with one from "colonnade token create NAME --inventories-of ${master}".`,
     );
 }

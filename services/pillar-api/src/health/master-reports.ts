@@ -1,29 +1,29 @@
-import type { Finding } from '@colonnade/contracts';
-import { readHosts } from '@colonnade/estate-store';
-import { viewTime } from '../estate/view-fields.ts';
-import { findSilence } from '../minions/states/silence.ts';
-import type { Seen } from './evidence.ts';
+import type { HealthFinding } from '@colonnade/contracts';
+import { parseMasterHosts } from '@colonnade/estate-store';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { findSilentSinceMs } from '../minions/states/silence.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 const ADVICE =
   'Check that salt-master runs there with the colonnade engine, and look in its log for an error about the Redis password, TLS or bridge_key.';
 
 /** Finds the masters with hosts that used to report and have stopped. */
-export function judgeMasterReports({ fleet }: Seen): Finding[] | undefined {
-  return fleet?.masters.flatMap((master, index): Finding[] => {
+export function checkMasterReports({ fleet }: HealthEvidence): HealthFinding[] | undefined {
+  return fleet?.masters.flatMap((master, index): HealthFinding[] => {
     const report = fleet.reports[index];
-    const { hosts } = readHosts(report);
+    const { hosts } = parseMasterHosts(report);
     const silentHosts = hosts.filter(({ isSilent }) => isSilent);
     if (silentHosts.length === 0) return [];
     const finding = { check: 'master_reports', about: master } as const;
     const hostList = silentHosts
-      .map(({ host, atMs }) => `${host} since ${viewTime(atMs)}`)
+      .map(({ host, atMs }) => `${host} since ${toIsoTime(atMs)}`)
       .join(', or from ');
     if (silentHosts.length < hosts.length) {
       const warning = `The master ${master} has sent no report from ${hostList}. ${ADVICE} A retired host is forgotten after a week.`;
       return [{ ...finding, warning }];
     }
     const [urgency, effect] =
-      findSilence(report, fleet.nowMs) === undefined
+      findSilentSinceMs(report, fleet.nowMs) === undefined
         ? (['soon', 'It still receives pillars, but its minions may not be refreshed'] as const)
         : (['now', 'It receives no pillars either, so its minions no longer count as current'] as const);
     const detail = `No report has come from ${hostList}. ${effect}. ${ADVICE}`;

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { runChecks } from '@colonnade/bus/health-checks';
-import type { MinionFault, RedisRefusal } from '@colonnade/contracts';
+import { runHealthChecks } from '@colonnade/bus/health-checks';
+import type { MinionFailureKind, RedisRefusal } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { watchMasterSizes } from '../minions/counts.ts';
-import type { Gap } from '../minions/states/evidence.ts';
-import { noteMinions } from '../minions/states/record.ts';
-import type { Seen } from './evidence.ts';
-import { CHECKS } from './list.ts';
+import type { EvidenceGap } from '../minions/states/evidence.ts';
+import { recordMinionEvidence } from '../minions/states/record.ts';
+import type { HealthEvidence } from './evidence.ts';
+import { ALL_CHECKS } from './list.ts';
 import { readFleet } from './minion-problems.ts';
-import { judgeOlderMerges } from './older-merges.ts';
+import { checkLegacyMergeFailures } from './older-merges.ts';
 
 const HOUR_MS = 3_600_000;
 const FLEET_CHECK_NAMES = ['rejected', 'failed_minions', 'minion_states', 'silent_master', 'locked_out'];
@@ -33,22 +33,27 @@ async function start() {
     }),
   ];
   await store.write({ mutations, events: [], by: 't', atMs: 1 });
-  const fail = (fault: MinionFault, ids: readonly string[]) => {
+  const fail = (fault: MinionFailureKind, ids: readonly string[]) => {
     const failure = { master: 'east', at_ms: Date.now(), pillarenv: 'auto', fault, code: 'x', reason: fault };
-    return noteMinions(store, { outcomes: ids.map((id) => ({ ...failure, id })) });
+    return recordMinionEvidence(store, { outcomes: ids.map((id) => ({ ...failure, id })) });
   };
   const examine = async ({
     afterHours = 0,
     silenceHours = 0,
-    gap = undefined as Gap | undefined,
+    gap = undefined as EvidenceGap | undefined,
     refusals = [] as RedisRefusal[],
   } = {}) => {
     const nowMs = Date.now() + afterHours * HOUR_MS;
     const fleet = await readFleet(store, await watchMasterSizes({ store })(), gap, nowMs);
     const config = { masterSilenceS: silenceHours * 3600 };
-    const evidence = { store, fleet, config, vitals: [{ redis_refusals: refusals }] } as unknown as Seen;
-    const checks = CHECKS.filter(({ name }) => FLEET_CHECK_NAMES.includes(name));
-    const [findings, { counts }] = [await runChecks(checks, evidence), fleet];
+    const evidence = {
+      store,
+      fleet,
+      config,
+      vitals: [{ redis_refusals: refusals }],
+    } as unknown as HealthEvidence;
+    const checks = ALL_CHECKS.filter(({ name }) => FLEET_CHECK_NAMES.includes(name));
+    const [findings, { counts }] = [await runHealthChecks(checks, evidence), fleet];
     return { findings, counts, said: findings.map(({ check, problem }) => `${check} ${problem?.urgency}`) };
   };
   return { path, store, fail, examine, [Symbol.asyncDispose]: () => resources.disposeAsync() };
@@ -76,7 +81,7 @@ test('a mistyped pillarenv becomes a problem only if the minion asks for it agai
   await using world = await start();
   const refuse = async (pillarenv: string, at_ms: number) => {
     const refusal = { fault: 'refusal', code: 'forbidden', reason: 'not meant for this minion' } as const;
-    await noteMinions(world.store, {
+    await recordMinionEvidence(world.store, {
       outcomes: [{ master: 'east', id: 'web-10', at_ms, pillarenv, ...refusal }],
     });
     const { said, counts } = await world.examine();
@@ -92,8 +97,8 @@ test('a mistyped pillarenv becomes a problem only if the minion asks for it agai
 
 test('merges that fail on a 0.4.0 merger are reported', () => {
   const failed = { master: 'east', minion: 'web-1', pillarenv: 'auto', cause: 'app: db does not exist' };
-  assert.deepEqual(judgeOlderMerges([{}, { failed_merges: [] }]), []);
-  const [finding] = judgeOlderMerges([{ failed_merges: [failed] }, { failed_merges: [failed] }]);
+  assert.deepEqual(checkLegacyMergeFailures([{}, { failed_merges: [] }]), []);
+  const [finding] = checkLegacyMergeFailures([{ failed_merges: [failed] }, { failed_merges: [failed] }]);
   assert.deepEqual([finding?.check, finding?.problem?.title], ['merges', 'Merges fail for 1 minion']);
   assert.match(finding?.problem?.detail ?? '', /^east\/web-1 \(pillarenv auto\): app: db does not exist\./u);
 });
@@ -109,7 +114,9 @@ test('a minion that an earlier release has deleted is not reported', async () =>
 
 test('without reports no minion is current, and a lasting gap is a problem', async () => {
   await using world = await start();
-  await noteMinions(world.store, { outcomes: [{ master: 'east', id: 'web-10', at_ms: 1, clock: 1 }] });
+  await recordMinionEvidence(world.store, {
+    outcomes: [{ master: 'east', id: 'web-10', at_ms: 1, clock: 1 }],
+  });
   assert.equal((await world.examine()).counts.current, 1);
   for (const [gap, problems] of [
     [{ kind: 'absent' }, []],
@@ -130,22 +137,24 @@ test('a master with minions is silent if the store has no recent pillar for it',
       .filter(({ check }) => check === 'silent_master')
       .map(({ about }) => about);
   assert.deepEqual(await findSilentMasters({}), []);
-  await noteMinions(world.store, { masters: [{ id: 'east' }, { id: 'empty' }] });
+  await recordMinionEvidence(world.store, { masters: [{ id: 'east' }, { id: 'empty' }] });
   assert.deepEqual(await findSilentMasters({}), ['east']);
   assert.deepEqual(await findSilentMasters({ afterHours: 23 }), []);
   assert.deepEqual(await findSilentMasters({ silenceHours: 0 }), []);
   assert.deepEqual(await findSilentMasters({ gap: { kind: 'older', services: ['pillar-merger'] } }), []);
   assert.deepEqual(await findSilentMasters({ gap: { kind: 'nats' } }), []);
-  await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() - 2 * HOUR_MS }] });
+  await recordMinionEvidence(world.store, {
+    masters: [{ id: 'east', servedAtMs: Date.now() - 2 * HOUR_MS }],
+  });
   assert.deepEqual(await findSilentMasters({ afterHours: 23 }), ['east']);
-  await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() }] });
+  await recordMinionEvidence(world.store, { masters: [{ id: 'east', servedAtMs: Date.now() }] });
   assert.deepEqual(await findSilentMasters({ afterHours: 23 }), []);
 });
 
 test('a master is locked out only if Redis has refused it since its last pillar', async () => {
   await using world = await start();
   const servedAtMs = Date.now();
-  await noteMinions(world.store, { masters: [{ id: 'east', servedAtMs }] });
+  await recordMinionEvidence(world.store, { masters: [{ id: 'east', servedAtMs }] });
   const check = async (kind: RedisRefusal['kind'], afterMs: number, overrides = {}) => {
     const refusals = [{ master: 'east', kind, at_ms: servedAtMs + afterMs }];
     return (await world.examine({ afterHours: 1, refusals, ...overrides })).said;
@@ -161,7 +170,7 @@ test('a master is locked out only if Redis has refused it since its last pillar'
 test('minions whose master has a revoked token get the command that replaces it', async () => {
   await using world = await start();
   const refusal = { fault: 'refusal', code: 'unauthorized', reason: 'the token was revoked' } as const;
-  await noteMinions(world.store, {
+  await recordMinionEvidence(world.store, {
     outcomes: [{ master: 'east', id: 'web-10', at_ms: Date.now(), ...refusal }],
   });
   assert.match(

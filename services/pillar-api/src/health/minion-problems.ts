@@ -1,21 +1,21 @@
 import {
   clipText,
-  type Finding,
+  formatQuantity,
   HEALTH_CHECKS,
-  MINION_FAULTS,
-  type MinionFault,
+  type HealthFinding,
+  MINION_FAILURE_KINDS,
+  type MinionFailureKind,
   type MinionStateName,
-  plural,
-  quantity,
-  REPLACE_MASTER_TOKEN,
+  pluralize,
+  REPLACE_MASTER_TOKEN_ADVICE,
 } from '@colonnade/contracts';
-import type { EstateStore, MinionStateRow, StateFilter } from '@colonnade/estate-store';
-import { viewTime } from '../estate/view-fields.ts';
+import type { EstateStore, MinionStateFilter, MinionStateRow } from '@colonnade/estate-store';
+import { toIsoTime } from '../estate/view-fields.ts';
 import type { MasterSizes } from '../minions/counts.ts';
-import type { Gap } from '../minions/states/evidence.ts';
-import { noteMinions } from '../minions/states/record.ts';
-import { findSilence } from '../minions/states/silence.ts';
-import { shownState } from '../minions/states/view.ts';
+import type { EvidenceGap } from '../minions/states/evidence.ts';
+import { recordMinionEvidence } from '../minions/states/record.ts';
+import { findSilentSinceMs } from '../minions/states/silence.ts';
+import { toDisplayState } from '../minions/states/view.ts';
 
 type Fleet = Awaited<ReturnType<typeof readFleet>>;
 
@@ -33,18 +33,18 @@ const MAX_DETAIL_CHARS = 3000;
 export async function readFleet(
   store: EstateStore,
   { clock, counts: sizes }: MasterSizes,
-  gap: Gap | undefined,
+  gap: EvidenceGap | undefined,
   nowMs = Date.now(),
 ) {
   const { incarnation, tick } = clock;
-  const sample = (filter: StateFilter) => readSample(store, incarnation, filter);
+  const sample = (filter: MinionStateFilter) => readSample(store, incarnation, filter);
   const masters = [...sizes.keys()];
   const total = [...sizes.values()].reduce((sum, size) => sum + size, 0);
   const [reports, states] = await Promise.all([
     store.getMasterReports(incarnation, masters),
     countStates(store, incarnation, total, gap !== undefined),
   ]);
-  for (const master of masters.filter((_, index) => findSilence(reports[index], nowMs) !== undefined)) {
+  for (const master of masters.filter((_, index) => findSilentSinceMs(reports[index], nowMs) !== undefined)) {
     const count = await store.countMinionStates(incarnation, { state: 'current', master });
     const unconfirmedCount = Math.min(count, states.current);
     states.current -= unconfirmedCount;
@@ -54,7 +54,7 @@ export async function readFleet(
   // A master only seems silent if its mergers can't report that they have answered it.
   const canMergersReport =
     gap?.kind === 'older' ? !gap.services.includes('pillar-merger') : gap?.kind !== 'nats';
-  const counts = { ...states, last_served_at: servedMs === 0 ? null : viewTime(servedMs) };
+  const counts = { ...states, last_served_at: servedMs === 0 ? null : toIsoTime(servedMs) };
   return {
     nowMs,
     incarnation,
@@ -78,7 +78,7 @@ async function countStates(store: EstateStore, incarnation: string, total: numbe
     unknown: 0,
   };
   const knownStates = (['current', 'behind', 'failed', 'rejected'] as const).filter(
-    (state) => shownState(state, hasGap) === state,
+    (state) => toDisplayState(state, hasGap) === state,
   );
   const stateCounts = await Promise.all(
     knownStates.map((state) => store.countMinionStates(incarnation, { state })),
@@ -91,11 +91,15 @@ async function countStates(store: EstateStore, incarnation: string, total: numbe
   return counts;
 }
 
-async function readSample(store: EstateStore, incarnation: string, filter: StateFilter): Promise<Sample> {
+async function readSample(
+  store: EstateStore,
+  incarnation: string,
+  filter: MinionStateFilter,
+): Promise<Sample> {
   const candidates = await store.findMinionStates(incarnation, filter, SAMPLE_ROWS);
   const minions = await Promise.all(candidates.map(({ master, id }) => store.getMinion(master, id)));
   const orphanedRows = candidates.filter((_, index) => minions[index] === undefined);
-  if (orphanedRows.length > 0) await noteMinions(store, { doubted: orphanedRows });
+  if (orphanedRows.length > 0) await recordMinionEvidence(store, { doubted: orphanedRows });
   const rows = candidates.filter((row) => !orphanedRows.includes(row));
   return {
     rows,
@@ -103,11 +107,11 @@ async function readSample(store: EstateStore, incarnation: string, filter: State
   };
 }
 
-export async function judgeRejected(fleet: Fleet): Promise<Finding[]> {
+export async function checkRejectedMinions(fleet: Fleet): Promise<HealthFinding[]> {
   const sample = await fleet.sample({ isRejected: true });
   const { count, rows } = sample;
   if (rows.length === 0) return [];
-  const title = `${plural(count, 'One minion keeps its', `${count} minions keep their`)} old policies`;
+  const title = `${pluralize(count, 'One minion keeps its', `${count} minions keep their`)} old policies`;
   const minionList = describeSample(
     sample,
     ({ rejectedGeneration: id }) => `(run "colonnade generation get ${id}" to see why)`,
@@ -137,17 +141,17 @@ const FAILURES = {
     title: (minions: string) => `The last request of ${minions} failed`,
     advice: 'The cause may have passed, so refresh their pillars: "salt MINION saltutil.refresh_pillar".',
   },
-} as const satisfies Record<MinionFault, object>;
+} as const satisfies Record<MinionFailureKind, object>;
 
-export async function judgeFailedMinions({ sample, nowMs }: Fleet): Promise<Finding[]> {
+export async function checkFailedMinions({ sample, nowMs }: Fleet): Promise<HealthFinding[]> {
   const sinceMs = nowMs - FAILURE_WINDOW_MS;
-  const findings = MINION_FAULTS.map(async (fault) =>
+  const findings = MINION_FAILURE_KINDS.map(async (fault) =>
     toFailureFindings(fault, await sample({ fault, sinceMs })),
   );
   return (await Promise.all(findings)).flat();
 }
 
-function toFailureFindings(fault: MinionFault, sample: Sample): Finding[] {
+function toFailureFindings(fault: MinionFailureKind, sample: Sample): HealthFinding[] {
   if (sample.rows.length === 0) return [];
   const { finding, urgency, title, advice } = FAILURES[fault];
   const minionList = describeSample(
@@ -157,8 +161,8 @@ function toFailureFindings(fault: MinionFault, sample: Sample): Finding[] {
     'failed',
   );
   const hasBadToken = sample.rows.some(({ code }) => code === 'unauthorized');
-  const detail = `${minionList}. ${advice}${hasBadToken ? ` ${REPLACE_MASTER_TOKEN}` : ''}`;
-  return [{ ...finding, problem: { urgency, title: title(quantity(sample.count, 'minion')), detail } }];
+  const detail = `${minionList}. ${advice}${hasBadToken ? ` ${REPLACE_MASTER_TOKEN_ADVICE}` : ''}`;
+  return [{ ...finding, problem: { urgency, title: title(formatQuantity(sample.count, 'minion')), detail } }];
 }
 
 /** Names the minions of a sample, grouped by their cause. */
@@ -180,14 +184,14 @@ function describeSample(
 }
 
 /** Other checks report a hook-runner that is down and a generation that failed. */
-export function judgeGap(gap: Gap | undefined): Finding[] {
+export function checkStateGap(gap: EvidenceGap | undefined): HealthFinding[] {
   const detail = explainGap(gap);
   if (detail === undefined) return [];
   const problem = { urgency: 'soon', title: 'The states of minions are unknown', detail } as const;
   return [{ check: 'minion_states', about: 'minions', problem }];
 }
 
-function explainGap(gap: Gap | undefined): string | undefined {
+function explainGap(gap: EvidenceGap | undefined): string | undefined {
   if (gap?.kind === 'nats')
     return `NATS refuses their reports, so failed merges go unnoticed too. Load this release's colonnade.conf with "nats-server --signal reload", or run "colonnade deploy apply". No restart is needed.`;
   if (gap?.kind === 'role')

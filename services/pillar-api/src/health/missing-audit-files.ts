@@ -1,8 +1,8 @@
-import type { Check } from '@colonnade/bus/health-checks';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { describeMissingAuditFiles } from '@colonnade/contracts';
-import type { Seen } from './evidence.ts';
+import type { HealthEvidence } from './evidence.ts';
 
-export const missingAuditFiles: Check<Seen> = {
+export const missingAuditFilesCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'audit_files',
   part: 'audit-log',
   warnsWhen: 'another program, such as logrotate, has moved or deleted a file of the audit log',

@@ -1,9 +1,9 @@
-import { clipText, type Finding, quantity, type Vitals } from '@colonnade/contracts';
+import { clipText, formatQuantity, type HealthFinding, type Vitals } from '@colonnade/contracts';
 
 const MAX_DETAIL_CHARS = 1500;
 
 /** Reports the merges that failed on 0.4.0 mergers, which list them in their vitals instead of sending outcomes. */
-export function judgeOlderMerges(vitals: readonly Pick<Vitals, 'failed_merges'>[]): Finding[] {
+export function checkLegacyMergeFailures(vitals: readonly Pick<Vitals, 'failed_merges'>[]): HealthFinding[] {
   const failures = vitals.flatMap((report) => report.failed_merges ?? []);
   if (failures.length === 0) return [];
   const byMinion = Map.groupBy(failures, ({ master, minion }) => `${master}/${minion}`);
@@ -11,7 +11,7 @@ export function judgeOlderMerges(vitals: readonly Pick<Vitals, 'failed_merges'>[
     byMinion,
     ([name, [failure]]) => `${name} (pillarenv ${failure?.pillarenv}): ${failure?.cause}`,
   );
-  const title = `Merges fail for ${quantity(byMinion.size, 'minion')}`;
+  const title = `Merges fail for ${formatQuantity(byMinion.size, 'minion')}`;
   const detail = `${clipText(causes.sort().join('; '), MAX_DETAIL_CHARS)}. These minions got no pillar. Fix the cause, then refresh their pillars.`;
   return [{ check: 'merges', about: 'minions', problem: { urgency: 'now', title, detail } }];
 }

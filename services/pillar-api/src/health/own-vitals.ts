@@ -1,16 +1,16 @@
 import path from 'node:path';
-import type { OwnVitals } from '@colonnade/contracts';
+import type { ServiceVitals } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
+import { createVitalsReader, parseTlsServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { PillarApiConfig } from '../config.ts';
 
 /** Reads the disk of an SQLite store, MongoDB's members, and the certificates of NATS, the exchange and MongoDB. */
-export function createOwnVitals(
+export function createOwnVitalsReader(
   config: PillarApiConfig,
   estate: Pick<EstateStore, 'listMembers'>,
   countRequests: () => Promise<number>,
-  getLastPass: () => OwnVitals['generated'],
-): () => Promise<OwnVitals> {
+  getLastPass: () => ServiceVitals['generated'],
+): () => Promise<ServiceVitals> {
   const { store, natsCaFile, exchangeCaFile, storeCaFile, storeCertificateKeyFile } = config;
   const read = createVitalsReader({
     folders: store.kind === 'sqlite' ? [path.dirname(store.path)] : [],
@@ -32,12 +32,12 @@ export function createOwnVitals(
 
 function listNatsServers(name: string, urls: string | undefined, caFile: string | undefined): TlsServer[] {
   if (urls === undefined || (caFile === undefined && !urls.includes('tls://'))) return [];
-  return listServers(name, urls, 4222).map((server) => ({ ...server, greets: true }));
+  return parseTlsServers(name, urls, 4222).map((server) => ({ ...server, greets: true }));
 }
 
 /** Lists the TLS servers in a MongoDB URL. It returns none for `mongodb+srv`, which doesn't name its servers. */
 function listMongodbServers(url: string, caFile: string | undefined): TlsServer[] {
   const [, hosts] = /^mongodb:\/\/([^/?]+)/u.exec(url) ?? [];
   const hasTls = caFile !== undefined || /[?&](?:tls|ssl)=true/iu.test(url);
-  return hosts !== undefined && hasTls ? listServers('MongoDB', hosts, 27_017) : [];
+  return hosts !== undefined && hasTls ? parseTlsServers('MongoDB', hosts, 27_017) : [];
 }

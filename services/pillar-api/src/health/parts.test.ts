@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeFlows } from '@colonnade/bus/judge-flows';
-import { type FlowName, unanswering } from '@colonnade/contracts';
-import type { Examination } from './examine.ts';
+import { checkFlows } from '@colonnade/bus/judge-flows';
+import { buildUnresponsiveFinding, type FlowName } from '@colonnade/contracts';
+import type { HealthExamination } from './examine.ts';
 import { describeParts } from './parts.ts';
 
 test('without NATS and the store, only the process that responds counts as working', () => {
   const parts = describeParts({
     findings: [
-      { ...unanswering('NATS', 'No NATS', ''), part: 'nats' },
-      { ...unanswering('The store', 'No store', ''), part: 'store' },
+      { ...buildUnresponsiveFinding('NATS', 'No NATS', ''), part: 'nats' },
+      { ...buildUnresponsiveFinding('The store', 'No store', ''), part: 'store' },
     ],
     config: { exchangeUrl: 'nats://exchange' },
-  } as Examination);
+  } as HealthExamination);
   assert.deepEqual(
     parts.filter(({ state }) => state !== 'unknown'),
     [
@@ -26,7 +26,7 @@ test('without NATS and the store, only the process that responds counts as worki
 test('a failing flow is blamed on its subject if that is a part, and otherwise on its service', () => {
   const failures = { count: 3, span_ms: 20_000, error: 'it is down' };
   const findBlamedParts = (name: FlowName, about: string) =>
-    judgeFlows([{ service: 'audit-sink', host: 'a', flows: [{ name, about, failures }] }]).map(
+    checkFlows([{ service: 'audit-sink', host: 'a', flows: [{ name, about, failures }] }]).map(
       ({ part }) => part,
     );
   assert.deepEqual(
@@ -51,7 +51,7 @@ test('the audit webhook works only once it has accepted a record, which an older
       consumers: [{ stream: 'AUDIT', name: 'webhook', handledSeq: 9 }],
       vitals: [{ service: 'audit-sink', host: 'a', webhook_records }],
     };
-    const parts = describeParts({ findings: [], survey, config: {} } as unknown as Examination);
+    const parts = describeParts({ findings: [], survey, config: {} } as unknown as HealthExamination);
     const { state, note, count } = parts.find(({ name }) => name === 'audit-webhook') ?? assert.fail();
     return [state, note ?? count];
   };

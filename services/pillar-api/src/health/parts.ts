@@ -1,8 +1,8 @@
-import type { Survey } from '@colonnade/bus/health-checks';
-import { AUDIT_STREAM, type Finding, type Part, type PartName } from '@colonnade/contracts';
-import type { Examination } from './examine.ts';
+import type { BusSurvey } from '@colonnade/bus/health-checks';
+import { AUDIT_STREAM, type HealthFinding, type HealthPart, type PartName } from '@colonnade/contracts';
+import type { HealthExamination } from './examine.ts';
 
-type PartEvidence = Pick<Part, 'state' | 'note' | 'count'>;
+type PartEvidence = Pick<HealthPart, 'state' | 'note' | 'count'>;
 
 const unknown = (note: string): PartEvidence => ({ state: 'unknown', note });
 const NO_NATS = unknown('NATS is unreachable, so there is no report.');
@@ -11,7 +11,7 @@ const NO_STORE = unknown('The store is unreachable.');
 const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 
 /** Gives each part a state, from its problems and from the evidence that it works. */
-export function describeParts(examination: Examination): Part[] {
+export function describeParts(examination: HealthExamination): HealthPart[] {
   const { survey, fleet } = examination;
   const redis = observeRedis(survey);
   const evidence: Record<PartName, PartEvidence> = {
@@ -38,15 +38,15 @@ export function describeParts(examination: Examination): Part[] {
 function evaluatePart(
   name: PartName,
   evidence: PartEvidence,
-  findings: readonly Finding<string>[] = [],
-): Part {
+  findings: readonly HealthFinding<string>[] = [],
+): HealthPart {
   const problems = findings.flatMap(({ problem }) => problem ?? []);
   const part = { name, ...evidence, problems: problems.map(({ title }) => title) };
   if (evidence.state === 'down' || problems.length === 0) return part;
   return { ...part, state: problems.some(({ urgency }) => urgency === 'now') ? 'failing' : 'warning' };
 }
 
-function observeService(service: PartName, { survey, findings, optional }: Examination): PartEvidence {
+function observeService(service: PartName, { survey, findings, optional }: HealthExamination): PartEvidence {
   if (survey === undefined) return NO_NATS;
   const processes = survey.services.filter(({ name }) => name === service);
   if (processes.length === 0) {
@@ -67,7 +67,7 @@ function observeService(service: PartName, { survey, findings, optional }: Exami
     : { state: 'working', count };
 }
 
-function getActivityCount(service: PartName, { services, vitals, consumers }: Survey): number | undefined {
+function getActivityCount(service: PartName, { services, vitals, consumers }: BusSurvey): number | undefined {
   if (service === 'tls-rotator') return undefined;
   if (service === 'crypto-kms')
     return sum(services.filter(({ name }) => name === service).map((instance) => instance.requests));
@@ -83,14 +83,14 @@ function sumIfKnown(counts: readonly (number | undefined)[]): number | undefined
   return counts.every((count) => count !== undefined) ? sum(counts) : undefined;
 }
 
-function observeNats(survey: Survey | undefined): PartEvidence {
+function observeNats(survey: BusSurvey | undefined): PartEvidence {
   if (survey === undefined) return { state: 'down' };
   if (survey.storageFault !== undefined) return NO_STREAMS;
   return { state: 'working', count: sum(survey.streams.map(({ lastSeq }) => lastSeq)) };
 }
 
 /** Only the mergers talk to Redis, so their reports are the only evidence. */
-function observeRedis(survey: Survey | undefined): PartEvidence {
+function observeRedis(survey: BusSurvey | undefined): PartEvidence {
   const mergers = survey?.vitals.filter(({ service }) => service === 'pillar-merger') ?? [];
   if (mergers.length === 0) return unknown('Only pillar-merger can see Redis, and it sent no report.');
   const isWorking = mergers.some(
@@ -100,13 +100,13 @@ function observeRedis(survey: Survey | undefined): PartEvidence {
   return isWorking ? { state: 'working' } : unknown('The bridge of pillar-merger is not ready.');
 }
 
-function observeExchange({ config, fleet, findings }: Examination): PartEvidence {
+function observeExchange({ config, fleet, findings }: HealthExamination): PartEvidence {
   if (config.exchangeUrl === undefined) return { state: 'absent' };
   if (findings.some(({ lacks }) => lacks?.includes('exchange'))) return { state: 'down' };
   return fleet ? { state: 'working' } : NO_STORE;
 }
 
-function observeMasters({ fleet }: Examination, redis: PartEvidence): PartEvidence {
+function observeMasters({ fleet }: HealthExamination, redis: PartEvidence): PartEvidence {
   if (fleet === undefined) return NO_STORE;
   if (fleet.masters.length === 0) return { state: 'absent' };
   if (!fleet.counts.last_served_at) return unknown('No master has received a pillar yet.');
@@ -115,7 +115,7 @@ function observeMasters({ fleet }: Examination, redis: PartEvidence): PartEviden
     : unknown('Their requests may not reach pillar-merger.');
 }
 
-function observeBackend(backend: 'file' | 'webhook', survey: Survey | undefined): PartEvidence {
+function observeBackend(backend: 'file' | 'webhook', survey: BusSurvey | undefined): PartEvidence {
   if (survey === undefined) return NO_NATS;
   if (survey.storageFault !== undefined) return NO_STREAMS;
   const reader = survey.consumers.find(({ stream, name }) => stream === AUDIT_STREAM && name === backend);

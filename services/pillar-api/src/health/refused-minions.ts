@@ -1,27 +1,31 @@
-import type { Check } from '@colonnade/bus/health-checks';
-import { describeProblem, type Finding, HEALTH_CHECKS, LIMITS } from '@colonnade/contracts';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
+import { describeHealthProblem, HEALTH_CHECKS, type HealthFinding, LIMITS } from '@colonnade/contracts';
 import type { RefusedMinion } from '@colonnade/estate-store';
 import { readClock } from '../minions/states/record.ts';
-import type { Seen } from './evidence.ts';
-import { adviseRoom } from './limits.ts';
+import type { HealthEvidence } from './evidence.ts';
+import { describeMinionLimitFix } from './limits.ts';
 
 const { failingMs, recentMs, pastMs } = HEALTH_CHECKS.unregistered.limits;
 const MAX_LISTED_CAUSES = 5;
 
-export const refusedMinions: Check<Seen> = {
+export const refusedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'unregistered',
   part: 'masters',
   needs: ['store'],
   async run(evidence) {
     const { incarnation } = await readClock(evidence.store);
-    const findings: Finding[] = [];
+    const findings: HealthFinding[] = [];
     for (const master of evidence.fleet?.masters ?? [])
       findings.push(...(await checkMaster(evidence, incarnation, master)));
     return findings;
   },
 };
 
-async function checkMaster({ store, config }: Seen, incarnation: string, master: string): Promise<Finding[]> {
+async function checkMaster(
+  { store, config }: HealthEvidence,
+  incarnation: string,
+  master: string,
+): Promise<HealthFinding[]> {
   const recent = (await store.getRefusedMinions(incarnation, master)).filter(
     ({ atMs }) => Math.abs(Date.now() - atMs) < pastMs,
   );
@@ -35,7 +39,7 @@ async function checkMaster({ store, config }: Seen, incarnation: string, master:
   const finding = { check: 'unregistered', about: master } as const;
   if (refused.some((minion) => isFailing(minion, isFull)))
     return [{ ...finding, problem: { urgency: 'now', title, detail } }];
-  return [{ ...finding, warning: describeProblem({ title, detail }) }];
+  return [{ ...finding, warning: describeHealthProblem({ title, detail }) }];
 }
 
 /** A master that is set to refuse unknown minions is doing its job, and a single failure may have passed. */
@@ -56,5 +60,5 @@ function describeRefusals(refused: readonly RefusedMinion[]): string {
 function getAdvice(master: string, { code }: RefusedMinion, isFull: boolean): string {
   if (code === 'unknown_minion')
     return `Register a host with "colonnade minion set ${master} ID", or delete its Salt key.`;
-  return isFull ? adviseRoom(master) : 'Once the cause is fixed, refresh their pillars.';
+  return isFull ? describeMinionLimitFix(master) : 'Once the cause is fixed, refresh their pillars.';
 }

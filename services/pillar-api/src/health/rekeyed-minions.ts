@@ -1,12 +1,12 @@
-import type { Check } from '@colonnade/bus/health-checks';
-import { LIMITS, minionEnv, quantity } from '@colonnade/contracts';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
+import { formatQuantity, LIMITS, minionEnv } from '@colonnade/contracts';
 import type { EstateStore, MinionStateRow } from '@colonnade/estate-store';
-import type { Seen } from './evidence.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 const WARNING_WINDOW_MS = 14 * 86_400_000;
 const MAX_LISTED_MINIONS = 5;
 
-export const rekeyedMinions: Check<Seen> = {
+export const rekeyedMinionsCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'rekeyed',
   part: 'masters',
   warnsWhen:
@@ -21,7 +21,7 @@ export const rekeyedMinions: Check<Seen> = {
     }
     if (names.length === 0) return undefined;
     const listedNames = names.slice(0, MAX_LISTED_MINIONS);
-    const count = `${names.length > listedNames.length ? 'more than ' : ''}${quantity(listedNames.length, 'minion')}`;
+    const count = `${names.length > listedNames.length ? 'more than ' : ''}${formatQuantity(listedNames.length, 'minion')}`;
     const warning = `The Salt key of ${count} has changed (${listedNames.join(', ')}), and the new key receives the old per-minion secrets. If the machine was replaced, run "colonnade exposure --minion ${names[0]}" for the command that rotates each secret.`;
     return [{ about: 'minions', permission: 'estate:read', warning }];
   },

@@ -1,14 +1,17 @@
 import { listMembers } from '@colonnade/bus/judge-members';
-import { type HealthReport, kindOfCheck, LIMITS, listProblems } from '@colonnade/contracts';
+import { getCheckKind, type HealthReport, LIMITS, listHealthProblems } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import type { Examination } from './examine.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import type { HealthExamination } from './examine.ts';
 import { listBridgeKeyUses } from './judge-bridge-keys.ts';
 import { listIssuerStates } from './judge-issuers.ts';
 import { describeParts } from './parts.ts';
 
 /** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
-export function reportHealth(examination: Examination, { access, tokenId }: Principal): HealthReport {
+export function buildHealthReport(
+  examination: HealthExamination,
+  { access, tokenId }: Principal,
+): HealthReport {
   const { findings, survey, fleet, tls } = examination;
   const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
   const visible = findings.filter(
@@ -16,17 +19,17 @@ export function reportHealth(examination: Examination, { access, tokenId }: Prin
       !permission || access.whole.has(permission) || (check === 'token' && about === tokenId),
   );
   const expiries = visible.flatMap(({ check, about: name, endsAtMs }) => {
-    const kind = kindOfCheck(check);
+    const kind = getCheckKind(check);
     const isListed = endsAtMs !== undefined && (kind === 'certificate' || kind === 'token');
-    return isListed ? { kind, name, at: viewTime(endsAtMs) } : [];
+    return isListed ? { kind, name, at: toIsoTime(endsAtMs) } : [];
   });
   const warnings = visible.flatMap(({ warning }) => warning ?? []);
   const reportedFindings = visible.flatMap(({ problem, warning, check, about, part }) =>
     [problem?.title, warning].flatMap((text) => (text ? { text, check, about, ...(part && { part }) } : [])),
   );
   return {
-    at: viewTime(Date.now()),
-    problems: listProblems(visible),
+    at: toIsoTime(Date.now()),
+    problems: listHealthProblems(visible),
     ...(warnings.length > 0 && { warnings }),
     ...(reportedFindings.length > 0 && { findings: reportedFindings }),
     ...(fleet && { minions: fleet.counts }),

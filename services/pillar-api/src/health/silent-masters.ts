@@ -1,15 +1,15 @@
-import type { Finding } from '@colonnade/contracts';
-import { viewTime } from '../estate/view-fields.ts';
-import type { Seen } from './evidence.ts';
+import type { HealthFinding } from '@colonnade/contracts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 /**
  * Finds masters that have minions but have not received a pillar for too long. Salt skips a pillar module that it
  * cannot find, so this silence is the only sign that minions are missing their pillars.
  */
-export async function judgeSilentMasters({ store, fleet, config }: Seen): Promise<Finding[]> {
+export async function checkSilentMasters({ store, fleet, config }: HealthEvidence): Promise<HealthFinding[]> {
   if (!fleet?.isHeard || config.masterSilenceS === 0) return [];
   const { masters, reports, nowMs } = fleet;
-  const findings: Finding[] = [];
+  const findings: HealthFinding[] = [];
   for (const [index, master] of masters.entries()) {
     const sinceMs = reports[index]?.servedAtMs ?? reports[index]?.seenAtMs ?? nowMs;
     if (nowMs - sinceMs < 1000 * config.masterSilenceS) continue;
@@ -19,8 +19,8 @@ export async function judgeSilentMasters({ store, fleet, config }: Seen): Promis
   return findings;
 }
 
-function describeSilence(master: string, sinceMs: number): Finding {
-  const title = `The master ${master} has not received a pillar since ${viewTime(sinceMs)}`;
+function describeSilence(master: string, sinceMs: number): HealthFinding {
+  const title = `The master ${master} has not received a pillar since ${toIsoTime(sinceMs)}`;
   const detail =
     'It has stopped asking, or is being refused. If Salt has lost the module, its minions run without their pillars. Try "salt-run pillar.show_pillar MINION" on the master, and check the log of pillar-merger. If the master is just idle, raise MASTER_SILENCE_S.';
   return { check: 'silent_master', about: master, problem: { urgency: 'soon', title, detail } };

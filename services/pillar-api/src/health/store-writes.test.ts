@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
-import { judgeStates } from '@colonnade/bus/judge-flows';
+import { checkFlowStates } from '@colonnade/bus/judge-flows';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { createFlows, type Meters } from '../../../../packages/service-kit/src/flow.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { noteMinions } from '../minions/states/record.ts';
+import { recordMinionEvidence } from '../minions/states/record.ts';
 import { watchWrites } from './store-writes.ts';
 
 test('a locked store is urgent whoever writes to it, until a write succeeds', async () => {
@@ -25,13 +25,13 @@ test('a locked store is urgent whoever writes to it, until a write succeeds', as
       atMs: 1,
     });
   const lease = () => store.acquireLease('job', 'me', 1000);
-  const recordEvidence = () => noteMinions(store, { masters: [{ id: 'east' }] });
+  const recordEvidence = () => recordMinionEvidence(store, { masters: [{ id: 'east' }] });
   const getProblemsAfter = async (...writes: (() => Promise<unknown>)[]) => {
     for (const write of writes) {
       nowMs += 10_000;
       await assert.rejects(write);
     }
-    return judgeStates(flows.readFlows()).map(({ problem }) => problem);
+    return checkFlowStates(flows.readFlows()).map(({ problem }) => problem);
   };
   await create();
   assert.deepEqual(

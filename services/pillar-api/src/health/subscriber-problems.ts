@@ -1,39 +1,39 @@
 import { type Inbox, isNotFound } from '@colonnade/bus';
-import { judgeStates } from '@colonnade/bus/judge-flows';
-import { judgeCopies } from '@colonnade/bus/judge-streams';
+import { checkFlowStates } from '@colonnade/bus/judge-flows';
+import { checkReplicas } from '@colonnade/bus/judge-streams';
 import {
-  describeFill,
-  type Finding,
+  buildUnknownFinding,
+  buildUnresponsiveFinding,
+  describeUsage,
   HEALTH_CHECKS,
+  type HealthFinding,
   LIMITS,
   SERVICE_EVENTS_STREAM,
-  unanswering,
-  unknownState,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { PillarApiConfig } from '../config.ts';
-import { ADD_EXCHANGE, type Subscriptions } from '../subscriptions/exchange.ts';
+import { ADD_EXCHANGE_ADVICE, type Subscriptions } from '../subscriptions/exchange.ts';
 import { readProgress } from '../subscriptions/position.ts';
 import { readSubscribers, type Subscriber } from '../subscriptions/subscriber.ts';
 import { readWebhookState } from '../subscriptions/webhook-state.ts';
-import type { Reached } from './backlogs.ts';
-import { judgeWebhook } from './judge-webhook.ts';
+import type { ReaderPosition } from './backlogs.ts';
+import { checkWebhookDelivery } from './judge-webhook.ts';
 
-export type SubscriberParts = {
+export type SubscriberCheckDeps = {
   store: EstateStore;
   subscriptions: Pick<Subscriptions, 'ping' | 'deliveryParts'>;
   config: Pick<PillarApiConfig, 'exchangeUrl' | 'inboxEvents' | 'webhookOrigins'>;
 };
 
-type SubscriberHealth = { findings: Finding[]; reached: Reached[] };
+type SubscriberHealth = { findings: HealthFinding[]; reached: ReaderPosition[] };
 type InboxUsage = Awaited<ReturnType<Inbox['readFill']>>;
 
-const NO_EXCHANGE = unanswering(
+const NO_EXCHANGE = buildUnresponsiveFinding(
   'The exchange',
   'There are subscriptions, but no exchange',
-  `Service events cannot be removed to free up space. To get an exchange, ${ADD_EXCHANGE}. Otherwise run "colonnade subscription delete SERVICE".`,
+  `Service events cannot be removed to free up space. To get an exchange, ${ADD_EXCHANGE_ADVICE}. Otherwise run "colonnade subscription delete SERVICE".`,
 );
-const UNREACHABLE_EXCHANGE = unanswering(
+const UNREACHABLE_EXCHANGE = buildUnresponsiveFinding(
   'The exchange',
   'The exchange is unreachable',
   'Subscribers get no events. Start or restart its nats-server, or check the log of pillar-api.',
@@ -46,7 +46,7 @@ const UNREACHABLE_EXCHANGE = unanswering(
  * @throws ColonnadeError `unavailable` if the store is
  */
 export async function examineSubscribers(
-  { store, subscriptions, config }: SubscriberParts,
+  { store, subscriptions, config }: SubscriberCheckDeps,
   missingSince: Map<string, number>,
 ): Promise<SubscriberHealth> {
   const subscribers = [...(await readSubscribers(store)).values()];
@@ -76,9 +76,9 @@ export async function examineSubscribers(
   const results = await Promise.all(inspections);
   for (const id of missingSince.keys()) if (!missing.has(id)) missingSince.delete(id);
   const replicaFindings = await exchange.listCopies().then(
-    (streams) => judgeCopies('exchange server', streams),
+    (streams) => checkReplicas('exchange server', streams),
     (error: Error) => [
-      unknownState("the exchange's streams", `${error.message}. Check the log of the exchange.`),
+      buildUnknownFinding("the exchange's streams", `${error.message}. Check the log of the exchange.`),
     ],
   );
   return {
@@ -88,30 +88,30 @@ export async function examineSubscribers(
 }
 
 /** Assumes that an unreachable inbox still needs every event since its subscription began. */
-function assumeStartPosition({ start }: Subscriber, reader: string): Reached {
+function assumeStartPosition({ start }: Subscriber, reader: string): ReaderPosition {
   return { reader, handledUntil: () => start[SERVICE_EVENTS_STREAM].seq };
 }
 
-function toUnreadableFinding({ service }: Subscriber, error: unknown): Finding {
+function toUnreadableFinding({ service }: Subscriber, error: unknown): HealthFinding {
   const about = `The inbox of ${service}`;
   const detail = `Its subscriber may not be getting events. Check the log of the exchange. The error was: ${(error as Error).message}`;
-  return unanswering(about, `${about} cannot be read`, detail);
+  return buildUnresponsiveFinding(about, `${about} cannot be read`, detail);
 }
 
 /** An inbox is briefly missing while it is being created or replaced. */
-function checkMissingInbox({ service }: Subscriber, missingMs: number): Finding[] {
+function checkMissingInbox({ service }: Subscriber, missingMs: number): HealthFinding[] {
   if (missingMs < HEALTH_CHECKS.service.limits.inboxMissingMs) return [];
   const about = `The inbox of ${service}`;
   const detail =
     'Its subscriber gets no events. Check the log of pillar-api to see why it does not create the inbox.';
-  return [unanswering(about, `${about} is missing`, detail)];
+  return [buildUnresponsiveFinding(about, `${about} is missing`, detail)];
 }
 
 /** Returns undefined if the inbox belongs to an earlier subscription. */
 async function examineInbox(
   subscriber: Subscriber,
   inbox: Inbox,
-  { inboxEvents, webhookOrigins }: SubscriberParts['config'],
+  { inboxEvents, webhookOrigins }: SubscriberCheckDeps['config'],
 ): Promise<SubscriberHealth | undefined> {
   const { service, id, wants } = subscriber;
   const usage = await inbox.readFill();
@@ -120,8 +120,13 @@ async function examineInbox(
   const webhookFindings =
     wants.webhook === undefined
       ? []
-      : judgeWebhook(service, await readWebhookState(inbox, wants.webhook), oldestAtMs, webhookOrigins);
-  const backlogFindings = judgeStates([
+      : checkWebhookDelivery(
+          service,
+          await readWebhookState(inbox, wants.webhook),
+          oldestAtMs,
+          webhookOrigins,
+        );
+  const backlogFindings = checkFlowStates([
     { name: 'inbox', about: service, waiting_ms: Date.now() - (oldestAtMs ?? Date.now()) },
   ]);
   const { position } = await readProgress(inbox, subscriber, usage.incarnation);
@@ -141,11 +146,15 @@ async function examineInbox(
   };
 }
 
-function checkInboxUsage(about: string, { events, dead, bytes }: InboxUsage, inboxEvents: number): Finding {
+function checkInboxUsage(
+  about: string,
+  { events, dead, bytes }: InboxUsage,
+  inboxEvents: number,
+): HealthFinding {
   const used = Math.min(1, Math.max((events + dead) / inboxEvents, bytes / LIMITS.inboxBytes));
   const problem = {
     urgency: used === 1 ? 'now' : 'soon',
-    title: `The inbox of ${about} is ${used === 1 ? 'full' : describeFill(used)}`,
+    title: `The inbox of ${about} is ${used === 1 ? 'full' : describeUsage(used)}`,
     detail: `While it is full, new events wait for room, and are lost if they expire first. "colonnade subscription get ${about}" shows what fills it.`,
   } as const;
   return {
@@ -156,7 +165,7 @@ function checkInboxUsage(about: string, { events, dead, bytes }: InboxUsage, inb
   };
 }
 
-function checkDeadLetters(about: string, { dead }: InboxUsage): Finding[] {
+function checkDeadLetters(about: string, { dead }: InboxUsage): HealthFinding[] {
   if (dead === 0) return [];
   const title = `The subscriber ${about} has dead letters`;
   const detail = `"colonnade events dead --subscriber ${about}" lists them. Replay or discard them.`;

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
 import { createMetrics, type Logger } from '@colonnade/service-kit';
-import { createEvents } from '../telemetry.ts';
-import { measureTokenEnds } from './token-ends.ts';
+import { createTelemetry } from '../telemetry.ts';
+import { updateTokenExpiryMetric } from './token-ends.ts';
 
 const DAY_MS = 86_400_000;
 
@@ -12,9 +12,9 @@ test('the metric lists long-lived tokens that expire soon, until they are delete
   const token = (id: string, from: number, to: number) =>
     ({ id, createdAtMs: nowMs + from * DAY_MS, expiresAtMs: nowMs + to * DAY_MS }) as ApiTokenRecord;
   const metrics = createMetrics('pillar-api');
-  const telemetry = createEvents({} as Logger, metrics);
+  const telemetry = createTelemetry({} as Logger, metrics);
   const readExpiryMetrics = async (tokens: ApiTokenRecord[]) => {
-    await measureTokenEnds({ listTokens: async () => tokens }, telemetry);
+    await updateTokenExpiryMetric({ listTokens: async () => tokens }, telemetry);
     const lines = (await metrics.render()).matchAll(
       /^colonnade_api_token_expiry_seconds\{token="(\w+)".* (\d+)$/gmu,
     );

@@ -1,10 +1,10 @@
-import { judgeEnd } from '@colonnade/bus/judge-ends';
-import { type Finding, HEALTH_CHECKS } from '@colonnade/contracts';
+import { checkExpiry } from '@colonnade/bus/judge-ends';
+import { HEALTH_CHECKS, type HealthFinding } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { isRevocation } from '../auth/revocations.ts';
-import { noteCredential } from '../identity/credentials.ts';
-import type { Events } from '../telemetry.ts';
-import type { Seen } from './evidence.ts';
+import { recordCredential } from '../identity/credentials.ts';
+import type { Telemetry } from '../telemetry.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 type Store = Pick<EstateStore, 'listTokens'>;
 
@@ -26,9 +26,9 @@ async function readTokenExpiries(store: Store): Promise<{ id: string; atMs: numb
  * Updates the metric for tokens that expire soon.
  * @throws ColonnadeError `unavailable`, leaving the metric unchanged
  */
-export async function measureTokenEnds(
+export async function updateTokenExpiryMetric(
   store: Store,
-  telemetry: Pick<Events, 'tokensEndSoon'>,
+  telemetry: Pick<Telemetry, 'tokensEndSoon'>,
 ): Promise<void> {
   const expiries = await readTokenExpiries(store);
   telemetry.tokensEndSoon(
@@ -36,13 +36,17 @@ export async function measureTokenEnds(
   );
 }
 
-export async function judgeTokens({ store }: Seen): Promise<Finding[]> {
+export async function checkTokenExpiry({ store }: HealthEvidence): Promise<HealthFinding[]> {
   const expiries = await readTokenExpiries(store);
-  return expiries.map(({ id, atMs }) => ({ ...judgeEnd('token', id, atMs), permission: 'token:read' }));
+  return expiries.map(({ id, atMs }) => ({ ...checkExpiry('token', id, atMs), permission: 'token:read' }));
 }
 
-export async function judgeMasterTokens({ store, events, vitals }: Seen): Promise<Finding[]> {
-  const findings: Finding[] = [];
+export async function checkMasterTokenExpiry({
+  store,
+  events,
+  vitals,
+}: HealthEvidence): Promise<HealthFinding[]> {
+  const findings: HealthFinding[] = [];
   const uses = vitals
     .flatMap((report) => report.master_tokens)
     .sort((a, b) => (a.used_at_ms ?? 0) - (b.used_at_ms ?? 0));
@@ -50,10 +54,10 @@ export async function judgeMasterTokens({ store, events, vitals }: Seen): Promis
   for (const { master, id, ends_at_ms, used_at_ms: usedAtMs } of inUse.values()) {
     const isValid = (await store.getMaster(master))?.tokenIds.includes(id);
     if (!isValid) continue;
-    findings.push(judgeEnd('master_token', `${id} of the master ${master}`, ends_at_ms));
+    findings.push(checkExpiry('master_token', `${id} of the master ${master}`, ends_at_ms));
     // Only the mergers see these tokens, and they forget them at a restart. The report doesn't wait for the write.
     if (usedAtMs !== undefined)
-      void noteCredential(store, events, { master, id, kind: 'token', expiresAtMs: ends_at_ms, usedAtMs });
+      void recordCredential(store, events, { master, id, kind: 'token', expiresAtMs: ends_at_ms, usedAtMs });
   }
   return findings;
 }

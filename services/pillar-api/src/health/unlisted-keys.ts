@@ -1,8 +1,8 @@
-import type { Check } from '@colonnade/bus/health-checks';
-import { readHosts } from '@colonnade/estate-store';
-import type { Seen } from './evidence.ts';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
+import { parseMasterHosts } from '@colonnade/estate-store';
+import type { HealthEvidence } from './evidence.ts';
 
-export const unlistedKeys: Check<Seen> = {
+export const unlistedKeysCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'salt_keys',
   part: 'masters',
   warnsWhen: "a master whose minions have received pillars has no accepted Salt keys, or can't read them",
@@ -11,7 +11,9 @@ export const unlistedKeys: Check<Seen> = {
     const findings: { about: string; warning: string }[] = [];
     for (const [index, master] of fleet.masters.entries()) {
       const report = fleet.reports[index];
-      const failingHost = readHosts(report).hosts.find(({ keysFault, isSilent }) => keysFault && !isSilent);
+      const failingHost = parseMasterHosts(report).hosts.find(
+        ({ keysFault, isSilent }) => keysFault && !isSilent,
+      );
       if (failingHost === undefined || report?.servedAtMs === undefined) continue;
       if (!(await store.hasMinion({ masters: [master], inEach: [] }))) continue;
       const warning = `The master ${master} lists no Salt keys on ${failingHost.host}, so deleted keys go unnoticed: ${failingHost.keysFault}. Check "salt-key -l accepted" there. If its minions are retired, run "colonnade minion delete ${master} ID" for each.`;

@@ -1,12 +1,12 @@
-import type { Check } from '@colonnade/bus/health-checks';
+import type { RunnableHealthCheck } from '@colonnade/bus/health-checks';
 import { isFromFuture } from '@colonnade/contracts';
-import { readHosts } from '@colonnade/estate-store';
+import { parseMasterHosts } from '@colonnade/estate-store';
 import { watchRefreshes } from '../minions/states/lost-refreshes.ts';
-import type { Seen } from './evidence.ts';
+import type { HealthEvidence } from './evidence.ts';
 
 const OVERDUE_MS = 3_600_000;
 
-export const unreadRefreshes: Check<Seen> = {
+export const unreadRefreshesCheck: RunnableHealthCheck<HealthEvidence> = {
   name: 'refreshes',
   part: 'masters',
   needs: ['hook-runner'],
@@ -23,7 +23,7 @@ export const unreadRefreshes: Check<Seen> = {
         .at(-1);
       if (generation === undefined) continue;
       // If the engine runs and other minions have been served since, these ones are just offline.
-      const hasEngine = readHosts(reports[index]).hosts.some(({ isSilent }) => !isSilent);
+      const hasEngine = parseMasterHosts(reports[index]).hosts.some(({ isSilent }) => !isSilent);
       const startedMs = Date.parse(generation);
       if (hasEngine && ((reports[index]?.servedAtMs ?? 0) > startedMs || isFromFuture(startedMs, nowMs)))
         continue;

@@ -1,4 +1,4 @@
-import { ColonnadeError, collectionEnv, missing, parseEnv } from '@colonnade/contracts';
+import { ColonnadeError, collectionEnv, missingRecordOptions, parseEnv } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
 type Store = Pick<EstateStore, 'readScopePage' | 'getCollection' | 'getMinion' | 'getTask' | 'listMasters'>;
@@ -24,7 +24,11 @@ export async function findScope(store: Store, requestedScope: string): Promise<s
   const pillarenv = await completeScope(store, requestedScope);
   if (await scopeExists(store, pillarenv)) return pillarenv;
   const hint = 'give base, collection:ID, or the pillarenv of a current or deleted pillar';
-  throw new ColonnadeError('not_found', `pillarenv: no such scope; ${hint}`, missing('scope', 'pillarenv'));
+  throw new ColonnadeError(
+    'not_found',
+    `pillarenv: no such scope; ${hint}`,
+    missingRecordOptions('scope', 'pillarenv'),
+  );
 }
 
 async function scopeExists(store: Store, pillarenv: string): Promise<boolean> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { viewMemberships } from './memberships.ts';
+import { toMembershipHistory } from './memberships.ts';
 
 const state = (tick: number, until?: number, isDeleted = false) => ({
   record: { master: 'm', id: 'web', collections: [], registeredBy: 'ada', tick },
@@ -10,7 +10,7 @@ const state = (tick: number, until?: number, isDeleted = false) => ({
 test('a state that does not begin where the last one ended is a gap, unless the minion was deleted', () => {
   const states = [state(1, 2), state(2, 3), state(5, 6, true), state(8, 9)];
   assert.deepEqual(
-    viewMemberships(states).map(({ clock, op }) => `${clock} ${op}`),
+    toMembershipHistory(states).map(({ clock, op }) => `${clock} ${op}`),
     ['1 known', '2 update', '5 gap', '6 delete', '8 known', '9 gap'],
   );
 });

@@ -1,22 +1,22 @@
-import type { MinionState } from '@colonnade/contracts';
-import { type MinionRecord, namedCollections, type State } from '@colonnade/estate-store';
-import { viewTime } from '../estate/view-fields.ts';
+import type { MinionVersion } from '@colonnade/contracts';
+import { getExplicitCollections, type MinionRecord, type RecordState } from '@colonnade/estate-store';
+import { toIsoTime } from '../estate/view-fields.ts';
 
 /**
  * Converts a minion's stored states to a list of changes. A state records only who replaced or deleted it, so the
  * author of each update comes from the previous state.
  */
-export function viewMemberships(states: readonly State<MinionRecord>[]): MinionState[] {
-  return states.flatMap(({ record, end }, i): MinionState[] => {
+export function toMembershipHistory(states: readonly RecordState<MinionRecord>[]): MinionVersion[] {
+  return states.flatMap(({ record, end }, i): MinionVersion[] => {
     const previousEnd = states[i - 1]?.end;
     const membership = {
       clock: record.tick,
-      collections: [...namedCollections(record)],
+      collections: [...getExplicitCollections(record)],
       rule_collections: [...(record.byRule ?? [])],
     };
-    const startState: MinionState =
+    const startState: MinionVersion =
       previousEnd?.tick === record.tick
-        ? { ...membership, op: 'update', by: previousEnd.by, at: viewTime(previousEnd.atMs) }
+        ? { ...membership, op: 'update', by: previousEnd.by, at: toIsoTime(previousEnd.atMs) }
         : {
             ...membership,
             op: previousEnd === undefined || previousEnd.isDeleted ? 'known' : 'gap',
@@ -27,6 +27,6 @@ export function viewMemberships(states: readonly State<MinionRecord>[]): MinionS
     if (end === undefined || (!end.isDeleted && i < states.length - 1)) return [startState];
     const endState = { clock: end.tick, collections: [], rule_collections: [] };
     if (!end.isDeleted) return [startState, { ...endState, op: 'gap', by: null, at: null }];
-    return [startState, { ...endState, op: 'delete', by: end.by, at: viewTime(end.atMs) }];
+    return [startState, { ...endState, op: 'delete', by: end.by, at: toIsoTime(end.atMs) }];
   });
 }

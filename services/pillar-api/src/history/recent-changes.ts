@@ -1,7 +1,7 @@
-import type { EstateStore, VersionMark } from '@colonnade/estate-store';
-import { refuse } from '../estate/refuse.ts';
-import { shownValue } from '../estate/view-fields.ts';
-import { cutPage, fillPage } from '../http/pages.ts';
+import type { EstateStore, VersionMetadata } from '@colonnade/estate-store';
+import { createFieldError } from '../estate/refuse.ts';
+import { toDisplayValue } from '../estate/view-fields.ts';
+import { fillPage, slicePage } from '../http/pages.ts';
 
 type Store = Pick<EstateStore, 'listNewestChanges' | 'listVersions'>;
 
@@ -18,7 +18,7 @@ export async function listRecentChanges(
   page: { after: string | undefined; limit: number },
 ) {
   const period = { ...span, untilMs: span.untilMs === Infinity ? undefined : span.untilMs };
-  const readChange = async ({ pid, tick }: VersionMark) => {
+  const readChange = async ({ pid, tick }: VersionMetadata) => {
     const [version, previous] = await store.listVersions(pid, {
       after: tick + 1,
       limit: 2,
@@ -34,23 +34,27 @@ export async function listRecentChanges(
         after: parseSortKey(after),
         limit: limit + 1,
       });
-      const { rows, next } = cutPage(marks, { after, limit }, toSortKey);
+      const { rows, next } = slicePage(marks, { after, limit }, toSortKey);
       return { rows: (await Promise.all(rows.map(readChange))).flat(), next };
     },
     () => true,
     ({ version }) => toSortKey(version),
-    ({ version, previous }) => [shownValue(version), previous === undefined ? null : shownValue(previous)],
+    ({ version, previous }) => [
+      toDisplayValue(version),
+      previous === undefined ? null : toDisplayValue(previous),
+    ],
   );
 }
 
-function parseSortKey(key: string | undefined): Pick<VersionMark, 'pid' | 'tick'> | undefined {
+function parseSortKey(key: string | undefined): Pick<VersionMetadata, 'pid' | 'tick'> | undefined {
   if (key === undefined) return undefined;
   const [, rank, pid] = /^(\d{16})\/(.+)$/su.exec(key) ?? [];
-  if (pid === undefined) throw refuse('cursor', 'does not belong to this list; start from the first page');
+  if (pid === undefined)
+    throw createFieldError('cursor', 'does not belong to this list; start from the first page');
   return { pid, tick: Number.MAX_SAFE_INTEGER - Number(rank) };
 }
 
 /** Builds a key that sorts the newest version first. */
-function toSortKey({ tick, pid }: VersionMark): string {
+function toSortKey({ tick, pid }: VersionMetadata): string {
   return `${Number.MAX_SAFE_INTEGER - tick}/${pid}`;
 }

@@ -1,18 +1,25 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  formatQuantity,
   isWholeSecret,
   LIMITS,
-  quantity,
   type zScopeRestore,
 } from '@colonnade/contracts';
 import type { Clock, EstateStore, PillarVersion } from '@colonnade/estate-store';
-import { canonicalBytes, valuesIdentical } from '@colonnade/value';
+import { toCanonicalBytes, valuesIdentical } from '@colonnade/value';
 import type { z } from 'zod';
-import { readCursor, writeCursor } from '../http/pages.ts';
+import { decodeCursor, encodeCursor } from '../http/pages.ts';
 import type { Kms } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
-import { findClock, type PartPlan, type PartStart, planPart, readStart, writeStart } from './scope-part.ts';
+import {
+  formatPartStart,
+  type PartPlan,
+  type PartStart,
+  parsePartStart,
+  planRestorePart,
+  resolveRestoreTick,
+} from './scope-part.ts';
 import { planScope, type ScopeConflict, type ScopePlan } from './scope-plan.ts';
 
 /** `now` is the latest version, which for a deleted pillar is the deletion. */
@@ -27,10 +34,10 @@ export type ScopeChanges = {
 };
 
 type Store = Pick<EstateStore, 'readScopePage' | 'findScopeChange' | 'getVersion' | 'findPillar'>;
-type Deps = { store: Store; kms: Pick<Kms, 'check'>; call: Call };
+type Deps = { store: Store; kms: Pick<Kms, 'check'>; call: CallContext };
 
 /** One part of the changes that restore a scope. */
-export type ScopePart = {
+export type RestorePart = {
   clock: Clock;
   at: number;
   /** The clock of the first preview. Undefined in the first part. */
@@ -50,26 +57,29 @@ const READ_CONCURRENCY = 20;
  * @throws ColonnadeError `unprocessable` (a future moment, or an invalid cursor) | `conflict` (trimmed history) |
  * `kms_unavailable`
  */
-export async function loadPart(deps: Deps, request: z.output<typeof zScopeRestore>): Promise<ScopePart> {
+export async function loadRestorePart(
+  deps: Deps,
+  request: z.output<typeof zScopeRestore>,
+): Promise<RestorePart> {
   const { pillarenv, pids, limit = LIMITS.batchPillars } = request;
-  const cursor = readCursor(request.cursor);
+  const cursor = decodeCursor(request.cursor);
   const start: PartStart =
     cursor === undefined
       ? {
           phase: 'delete',
           since: undefined,
           after: undefined,
-          at: await findClock(deps.store, pillarenv, { at: request.at, pids }),
+          at: await resolveRestoreTick(deps.store, pillarenv, { at: request.at, pids }),
         }
-      : readStart(cursor);
-  const part = await planPart(deps.store, pillarenv, start, { pids, limit });
+      : parsePartStart(cursor);
+  const part = await planRestorePart(deps.store, pillarenv, start, { pids, limit });
   const { clock, at } = part;
   const since = start.since ?? clock.tick;
   const resolved = await resolveChanges(deps, part.plan);
   const { changes, last } = truncateChanges(LIMITS.batchBytes, pillarenv, part, resolved);
   const next = last === undefined ? part.next : { phase: 'put' as const, after: last };
-  const nextStart = next && writeStart({ ...next, at, since });
-  return { clock, at, since: start.since, changes, next: writeCursor(nextStart) };
+  const nextStart = next && formatPartStart({ ...next, at, since });
+  return { clock, at, since: start.since, changes, next: encodeCursor(nextStart) };
 }
 
 type ResolvedChanges = ScopeChanges & { same: readonly ScopeChange[] };
@@ -86,7 +96,7 @@ function truncateChanges(
   const sorted = [...changes.create, ...changes.update].sort((a, b) => (a.past.pid < b.past.pid ? -1 : 1));
   let bytes = 0;
   const overflowIndex = sorted.findIndex(({ past }, i) => {
-    bytes += canonicalBytes(past.value).length;
+    bytes += toCanonicalBytes(past.value).length;
     return bytes > maxBytes && i > 0;
   });
   const last = sorted[overflowIndex - 1]?.past.pid;
@@ -158,7 +168,7 @@ async function resolveChanges(deps: Deps, plan: ScopePlan): Promise<ResolvedChan
  * Orders the writes so that each name is free when it is needed. A pillar that must give up a name goes first, even if
  * it belongs to a later part.
  */
-export async function arrange(
+export async function orderScopeChanges(
   deps: Deps,
   target: { pillarenv: string; at: number },
   changes: ScopeChanges,
@@ -226,10 +236,10 @@ async function readVersions(
 }
 
 /** @throws ColonnadeError `conflict`, naming the first pillar that cannot be restored */
-export function checkFree({ conflicts }: ScopeChanges): void {
+export function assertNoConflicts({ conflicts }: ScopeChanges): void {
   const [first] = conflicts;
   if (first === undefined) return;
-  const reason = `${quantity(conflicts.length, 'pillar')} cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;
+  const reason = `${formatQuantity(conflicts.length, 'pillar')} cannot be restored, the first is ${JSON.stringify(first.name)} (${first.reason})`;
   throw new ColonnadeError(
     'conflict',
     `${reason}: a dry run lists the conflicts; to restore the other pillars, name them in pids`,

@@ -1,6 +1,6 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import type { Clock, EstateStore, HistoryFloor, VersionMark } from '@colonnade/estate-store';
-import { planScope, type ScopePlan, tickAt } from './scope-plan.ts';
+import type { Clock, EstateStore, HistoryFloor, VersionMetadata } from '@colonnade/estate-store';
+import { planScope, resolveTick, type ScopePlan } from './scope-plan.ts';
 
 /**
  * A scope is restored in parts, one per request. All deletions come first, because they free up names, followed by the
@@ -22,7 +22,7 @@ export type PartPlan = {
   at: number;
   plan: ScopePlan;
   /** All versions that were read, so that a smaller plan can be made from them. */
-  marks: readonly VersionMark[];
+  marks: readonly VersionMetadata[];
   /** Undefined if this is the last part. */
   next: Pick<PartStart, 'phase' | 'after'> | undefined;
 };
@@ -35,7 +35,7 @@ const MAX_PILLARS_PER_PART = 10_000;
  * Resolves `at` to the clock that all parts use.
  * @throws ColonnadeError `unprocessable` for a future moment | `conflict` for trimmed history
  */
-export async function findClock(
+export async function resolveRestoreTick(
   store: Store,
   pillarenv: string,
   request: { at: number | string; pids: readonly string[] | undefined },
@@ -45,27 +45,27 @@ export async function findClock(
   const emptyQuery = { pids: [], at: 0, after: undefined, limit: 1 };
   if (typeof at === 'number') {
     const { clock, historyFloor: floor } = await store.readScopePage(pillarenv, emptyQuery);
-    return tickAt({ tick: at }, { marks: [], now: clock.tick, nowMs, floor });
+    return resolveTick({ tick: at }, { marks: [], now: clock.tick, nowMs, floor });
   }
   const timeMs = Date.parse(at);
   const { clock, tick } = await store.findScopeChange(pillarenv, { pids, afterMs: timeMs });
   const { historyFloor: floor } = await store.readScopePage(pillarenv, emptyQuery);
   const marks = tick === undefined ? [] : [{ tick, updatedAtMs: timeMs + 1 }];
-  return tickAt({ timeMs }, { marks, now: clock.tick, nowMs, floor });
+  return resolveTick({ timeMs }, { marks, now: clock.tick, nowMs, floor });
 }
 
 /**
  * Plans up to `limit` changes, beginning at `start`.
  * @throws ColonnadeError `conflict` for trimmed history
  */
-export async function planPart(
+export async function planRestorePart(
   store: Store,
   pillarenv: string,
   start: PartStart,
   { pids, limit }: { pids: readonly string[] | undefined; limit: number },
 ): Promise<PartPlan> {
   const plan = emptyPlan();
-  const scannedMarks: VersionMark[] = [];
+  const scannedMarks: VersionMetadata[] = [];
   let remainingPillars = MAX_PILLARS_PER_PART;
   let clock: Clock | undefined;
   let { phase, after } = start;
@@ -95,7 +95,7 @@ function assertHistoryAvailable(
 ): void {
   if (page.clock.incarnation !== firstClock.incarnation)
     throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
-  tickAt({ tick: at }, { marks: [], now: page.clock.tick, nowMs: 0, floor: page.historyFloor });
+  resolveTick({ tick: at }, { marks: [], now: page.clock.tick, nowMs: 0, floor: page.historyFloor });
 }
 
 /** Takes up to `limit` changes from one phase. Conflicts are reported with the deletions. */
@@ -104,10 +104,10 @@ function takeUpTo(
   pillarenv: string,
   at: number,
   phase: PartStart['phase'],
-  marks: readonly VersionMark[],
-): { plan: ScopePlan; marks: readonly VersionMark[]; isWhole: boolean } {
+  marks: readonly VersionMetadata[],
+): { plan: ScopePlan; marks: readonly VersionMetadata[]; isWhole: boolean } {
   const plan = emptyPlan();
-  const takenMarks: VersionMark[] = [];
+  const takenMarks: VersionMetadata[] = [];
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {
     const pillarPlan = filterByPhase(phase, planScope(pillarenv, at, versions));
     if (countChanges(plan) + countChanges(pillarPlan) > limit)
@@ -141,12 +141,12 @@ function appendPlan(target: ScopePlan, plan: ScopePlan): void {
 }
 
 /** Serializes the start of a part for use in a cursor. */
-export function writeStart({ phase, at, since, after }: PartStart): string {
+export function formatPartStart({ phase, at, since, after }: PartStart): string {
   return [phase, at, since ?? '', after ?? ''].join(':');
 }
 
 /** @throws ColonnadeError `unprocessable` if the cursor belongs to another list */
-export function readStart(text: string): PartStart {
+export function parsePartStart(text: string): PartStart {
   const [, phase, at, since, after] = /^(delete|put):(\d{1,15}):(\d{0,15}):(.*)$/su.exec(text) ?? [];
   if (phase === undefined || after === undefined || after.length > LIMITS.idBytes)
     throw new ColonnadeError(

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { VersionMark } from '@colonnade/estate-store';
-import { planScope, tickAt } from './scope-plan.ts';
+import type { VersionMetadata } from '@colonnade/estate-store';
+import { planScope, resolveTick } from './scope-plan.ts';
 
-type Draft = Partial<VersionMark> & Pick<VersionMark, 'op' | 'tick'>;
-const history = (pid: string, ...versions: Draft[]): VersionMark[] =>
+type Draft = Partial<VersionMetadata> & Pick<VersionMetadata, 'op' | 'tick'>;
+const history = (pid: string, ...versions: Draft[]): VersionMetadata[] =>
   versions.map((version) => ({
     pid,
     name: pid,
@@ -17,7 +17,7 @@ const history = (pid: string, ...versions: Draft[]): VersionMark[] =>
     ...version,
   }));
 
-const summarizePlan = (tick: number, ...marks: VersionMark[][]) => {
+const summarizePlan = (tick: number, ...marks: VersionMetadata[][]) => {
   const plan = planScope('base', tick, marks.flat());
   return {
     create: plan.create.map(({ past, now }) => [past.pid, past.tick, now.tick]),
@@ -84,15 +84,15 @@ test('lists the pillars that cannot be restored, with the reason', () => {
 
 test('a time resolves to the last matching clock, and future or trimmed moments are rejected', () => {
   const marks = history('p', { op: 'create', tick: 2 }, { op: 'update', tick: 5 }, { op: 'update', tick: 9 });
-  const resolve = (moment: Parameters<typeof tickAt>[0], floor = { tick: 0, atMs: 0 }) =>
-    tickAt(moment, { marks, now: 20, nowMs: 20_000, floor });
+  const resolve = (moment: Parameters<typeof resolveTick>[0], floor = { tick: 0, atMs: 0 }) =>
+    resolveTick(moment, { marks, now: 20, nowMs: 20_000, floor });
   assert.deepEqual(
     [1999, 2000, 4999, 5000, 9000, 20_000].map((timeMs) => resolve({ timeMs })),
     [1, 4, 4, 8, 20, 20],
   );
   assert.equal(resolve({ tick: 7 }), 7);
   const assertRefused = (
-    moment: Parameters<typeof tickAt>[0],
+    moment: Parameters<typeof resolveTick>[0],
     code: string,
     floor?: { tick: number; atMs: number },
   ) => assert.throws(() => resolve(moment, floor), { code });

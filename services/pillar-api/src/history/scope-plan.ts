@@ -1,14 +1,14 @@
 import { ColonnadeError, type SCOPE_CONFLICTS } from '@colonnade/contracts';
-import type { HistoryFloor, VersionMark } from '@colonnade/estate-store';
+import type { HistoryFloor, VersionMetadata } from '@colonnade/estate-store';
 import { isGeneratedName } from '@colonnade/value/outline';
 
 export type ScopeConflict = { pid: string; name: string; reason: (typeof SCOPE_CONFLICTS)[number] };
 
 export type ScopePlan = {
   /** Pillars that have since been deleted. `now` marks the deletion. */
-  create: { past: VersionMark; now: VersionMark }[];
-  update: { past: VersionMark; now: VersionMark }[];
-  delete: VersionMark[];
+  create: { past: VersionMetadata; now: VersionMetadata }[];
+  update: { past: VersionMetadata; now: VersionMetadata }[];
+  delete: VersionMetadata[];
   unchanged: number;
   conflicts: ScopeConflict[];
 };
@@ -18,10 +18,10 @@ export type ScopePlan = {
  * @param marks every version of every pillar that was in the scope
  * @throws ColonnadeError `unprocessable` for a future moment | `conflict` if versions from that time were removed
  */
-export function tickAt(
+export function resolveTick(
   at: { tick: number } | { timeMs: number },
   history: {
-    marks: readonly Pick<VersionMark, 'tick' | 'updatedAtMs'>[];
+    marks: readonly Pick<VersionMetadata, 'tick' | 'updatedAtMs'>[];
     now: number;
     nowMs: number;
     floor: HistoryFloor;
@@ -45,7 +45,7 @@ export function tickAt(
 }
 
 /** Plans from version marks alone, so it cannot tell yet whether values differ. */
-export function planScope(pillarenv: string, tick: number, marks: readonly VersionMark[]): ScopePlan {
+export function planScope(pillarenv: string, tick: number, marks: readonly VersionMetadata[]): ScopePlan {
   const plan: ScopePlan = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {
     planPillar(plan, pillarenv, tick, versions);
@@ -58,7 +58,7 @@ function planPillar(
   plan: ScopePlan,
   pillarenv: string,
   tick: number,
-  versions: readonly VersionMark[],
+  versions: readonly VersionMetadata[],
 ): void {
   const [first] = versions;
   const now = versions.at(-1);
@@ -66,8 +66,9 @@ function planPillar(
   // Only Colonnade writes a minion's own generated values.
   if (now.isSecret && isGeneratedName(now.name)) return;
   const past = versions.findLast((version) => version.tick <= tick);
-  const isInScope = (version: VersionMark) => version.op !== 'delete' && version.pillarenv === pillarenv;
-  const isElsewhere = (version: VersionMark) => version.op !== 'delete' && version.pillarenv !== pillarenv;
+  const isInScope = (version: VersionMetadata) => version.op !== 'delete' && version.pillarenv === pillarenv;
+  const isElsewhere = (version: VersionMetadata) =>
+    version.op !== 'delete' && version.pillarenv !== pillarenv;
   const addConflict = (reason: ScopeConflict['reason']) => {
     plan.conflicts.push({ pid: now.pid, name: (past ?? now).name, reason });
   };

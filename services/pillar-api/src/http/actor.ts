@@ -1,20 +1,25 @@
-import { type Call, ColonnadeError, type Operation } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, type Operation } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { currentReason } from '../estate/reasons.ts';
+import { getCurrentReason } from '../estate/reasons.ts';
 
 /**
  * Describes the caller as the author of the request's changes.
  * @throws ColonnadeError `unprocessable`
  */
-export function readActor(operation: Operation, query: unknown, principal: Principal, call: Call): Actor {
+export function readActor(
+  operation: Operation,
+  query: unknown,
+  principal: Principal,
+  call: CallContext,
+): Actor {
   const isReviewable = operation.reviewable === true;
   const mode = isReviewable ? readWriteMode(query) : 'write';
   return {
     name: principal.sub,
     way: mode,
     isForGit: mode === 'propose' && (query as { propose: string }).propose === 'git',
-    force: asksForce({ query }),
+    force: isForced({ query }),
     request: { principal, call, isReviewable },
   };
 }
@@ -23,7 +28,7 @@ export function readActor(operation: Operation, query: unknown, principal: Princ
  * Whether the query has `force=true`. This is safe to call for any operation, because operations that don't accept
  * `force` reject the request before they write anything.
  */
-export function asksForce({ query }: { query: unknown }): boolean {
+export function isForced({ query }: { query: unknown }): boolean {
   return (query as { force?: unknown } | null | undefined)?.force === 'true';
 }
 
@@ -36,7 +41,7 @@ function readWriteMode(query: unknown): Actor['way'] {
   const toError = (reason: string) =>
     new ColonnadeError('unprocessable', `${mode}: ${reason}`, { field: mode });
   if (otherMode !== undefined) throw toError(`cannot be combined with ${otherMode}`);
-  if (currentReason() === undefined)
+  if (getCurrentReason() === undefined)
     throw toError('needs a reason: use --reason or the Colonnade-Reason header');
   return mode;
 }

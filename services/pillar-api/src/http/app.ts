@@ -4,10 +4,10 @@ import {
   AUDIT_EMERGENCY,
   AUDIT_PROPOSAL,
   BULK_MEDIA_TYPES,
-  type Call,
+  type CallContext,
   ColonnadeError,
   type ErrorCode,
-  HOST_KEY,
+  HOST_KEY_PATTERN,
   LIMITS,
   type OperationScope,
   type Permission,
@@ -24,30 +24,30 @@ import {
   authenticateCookie,
   type Principal,
 } from '../auth/authenticate.ts';
-import { consoleCookieOf } from '../auth/console-cookie.ts';
-import { onlyInventories, requirePermission } from '../auth/rights.ts';
-import { collectChanges } from '../estate/audit-changes.ts';
+import { readConsoleCookie } from '../auth/console-cookie.ts';
+import { createInventoryOnlyError, requirePermission } from '../auth/rights.ts';
+import { collectAuditChanges } from '../estate/audit-changes.ts';
 import { Waiting } from '../estate/pipeline-types.ts';
-import { collectNotes } from '../estate/reasons.ts';
-import type { Events } from '../telemetry.ts';
-import { notesOf } from './audit.ts';
+import { collectAnnotations } from '../estate/reasons.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { initAuditNotes } from './audit.ts';
 import { isJsonBody, parseBody } from './body.ts';
 import {
-  adoptUnrouted,
-  answerBrokenRequest,
-  createUnrouted,
-  limitArrival,
+  createUnroutedHandler,
+  enforceBodyTimeouts,
+  listenForUnrouted,
+  rejectMalformedRequest,
   requireHost,
 } from './connection.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
-import { rateKeyOfHost } from './key-rates.ts';
-import { noRouteError, refuseEmptyId, wrongRoleError } from './no-route.ts';
+import { getHostRateKey } from './key-rates.ts';
+import { noRouteError, rejectIfEmptyId, wrongRoleError } from './no-route.ts';
 import { addOutcome } from './outcome.ts';
 import { withParser } from './own-parser.ts';
-import { fromHttpError, PROBLEMS, writeProblem } from './problem.ts';
-import { limitRate } from './rates.ts';
+import { fromHttpError, HTTP_PROBLEMS, writeProblem } from './problem.ts';
+import { enforceRateLimit } from './rates.ts';
 import { type OnRefused, runRefusalHandler } from './refusal.ts';
-import { type OpenRoute, type Route, writeAnswer } from './route.ts';
+import { type OpenRoute, type Route, writeResponse } from './route.ts';
 import { acceptStreams } from './streamed-route.ts';
 import { traceRequests } from './trace.ts';
 
@@ -55,7 +55,7 @@ declare module 'fastify' {
   interface FastifyRequest {
     principal: Principal | undefined;
     denial: ColonnadeError | undefined;
-    call: Call;
+    call: CallContext;
     startedMs: number;
     /** The error code of the response, if the request failed. */
     problemCode: ErrorCode | undefined;
@@ -92,13 +92,13 @@ export type AppOptions = {
   audit: AuditPlugin;
   /** Proxies whose X-Forwarded-For header is trusted. */
   trustedProxies: string | undefined;
-  events: Events;
+  events: Telemetry;
   requestBudgetMs: number;
 };
 
 /** Creates the HTTP server. Parsing, error handling and access control each happen in one place. */
 export function createApp(options: AppOptions): FastifyInstance {
-  const unrouted = createUnrouted();
+  const unrouted = createUnroutedHandler();
   const app: FastifyInstance = fastify({
     logger: false,
     genReqId: () => randomUUID(),
@@ -106,15 +106,15 @@ export function createApp(options: AppOptions): FastifyInstance {
     exposeHeadRoutes: true,
     return503OnClosing: false,
     forceCloseConnections: 'idle',
-    // A streamed body may take any amount of time as long as data keeps arriving. See limitArrival.
+    // A streamed body may take any amount of time as long as data keeps arriving. See enforceBodyTimeouts.
     requestTimeout: 0,
     trustProxy: options.trustedProxies ?? false,
     routerOptions: { maxParamLength: 1024 },
     http: { maxHeaderSize: 16 * 1024, headersTimeout: 10_000, requireHostHeader: false },
     frameworkErrors: (error, request, reply) => unrouted.take(app, error, request.raw, reply.raw),
-    clientErrorHandler: answerBrokenRequest,
+    clientErrorHandler: rejectMalformedRequest,
   });
-  adoptUnrouted(app, unrouted);
+  listenForUnrouted(app, unrouted);
   acceptJsonOnly(app);
   acceptStreams(app, Object.values(BULK_MEDIA_TYPES));
   addHooks(app, options);
@@ -160,7 +160,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
     app,
     options.opsRoutes.map(({ path }) => path),
   );
-  limitArrival(app);
+  enforceBodyTimeouts(app);
   app.addHook('onRequest', (request) => identifyCaller(options, request));
   // Rate-limit before the audit record starts. Otherwise, requests over the limit could fill the audit stream.
   app.addHook('onRequest', async (request, reply) => countRequest(options, request, reply));
@@ -196,12 +196,12 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
 
 function countRequest(options: AppOptions, request: FastifyRequest, reply: FastifyReply): void {
   const { permission, rates: routeRates } = request.routeOptions.config;
-  if (permission === 'anonymous' && routeRates !== undefined) limitRate(routeRates, request.ip, reply);
+  if (permission === 'anonymous' && routeRates !== undefined) enforceRateLimit(routeRates, request.ip, reply);
   if (request.principal === undefined) return;
   const { workload, rateKey } = request.principal;
   const rates = routeRates ?? options.rates;
-  const key = workload?.kind === 'enrolment' ? rateKeyOfHost(rates, workload.token, request.ip) : rateKey;
-  limitRate(rates, key, reply);
+  const key = workload?.kind === 'enrolment' ? getHostRateKey(rates, workload.token, request.ip) : rateKey;
+  enforceRateLimit(rates, key, reply);
 }
 
 function acceptJsonOnly(app: FastifyInstance): void {
@@ -241,7 +241,7 @@ function authenticateRequest(
 ): Promise<Principal> {
   const { headers } = request;
   const hasToken = headers.authorization !== undefined || headers['x-colonnade-token'] !== undefined;
-  const cookieToken = hasToken ? undefined : consoleCookieOf(request, publicUrl)?.token;
+  const cookieToken = hasToken ? undefined : readConsoleCookie(request, publicUrl)?.token;
   if (cookieToken !== undefined) return authenticateCookie(authenticator, cookieToken, Date.now());
   return authenticate(authenticator, headers, Date.now());
 }
@@ -258,7 +258,7 @@ function authorize(request: FastifyRequest): void {
   if (workload?.kind === 'enrolment' && permission !== 'identity:enrol')
     throw new ColonnadeError(
       'unauthorized',
-      HOST_KEY.test(workload.token)
+      HOST_KEY_PATTERN.test(workload.token)
         ? 'this is the key of a service or host. Exchange it for a token with POST /identity/token, and send that token with each request'
         : 'a one-time token is valid only for POST /identity/enrol',
     );
@@ -267,7 +267,7 @@ function authorize(request: FastifyRequest): void {
   const { permissions, access } = request.principal;
   const grantedPermissions = scope === 'estate' ? access.whole : permissions;
   if (access.inventoriesOf !== undefined && !grantedPermissions.has(permission))
-    throw onlyInventories(access.inventoriesOf);
+    throw createInventoryOnlyError(access.inventoriesOf);
   const isScoped = permissions.has(permission);
   requirePermission(
     grantedPermissions,
@@ -286,13 +286,13 @@ function registerRoute(
     url,
     config: { permission, scope, audit, accepts, rates, sizeHint, onRefused },
     handler: async (request, reply) => {
-      const { principal, call } = callerOf(request);
-      refuseEmptyId(request);
+      const { principal, call } = requireCaller(request);
+      rejectIfEmptyId(request);
       const handle = () =>
         run(request, reply, principal, call).catch((error) => respondWithProposal(reply, error));
-      const notes = notesOf(request);
-      const response = await collectNotes(notes, () =>
-        collectChanges(operation, request.audit?.changed, handle),
+      const notes = initAuditNotes(request);
+      const response = await collectAnnotations(notes, () =>
+        collectAuditChanges(operation, request.audit?.changed, handle),
       );
       const emergency = notes[AUDIT_EMERGENCY] && notes[AUDIT_PROPOSAL];
       if (emergency) reply.header('colonnade-emergency', emergency);
@@ -305,7 +305,7 @@ function registerRoute(
 function respondWithProposal(reply: FastifyReply, error: unknown): string {
   if (!(error instanceof Waiting)) throw error;
   const body = error.proposal;
-  return writeAnswer(reply, zProposalView, { status: 202, body, location: `/proposals/${body.id}` });
+  return writeResponse(reply, zProposalView, { status: 202, body, location: `/proposals/${body.id}` });
 }
 
 function registerOpenRoute(app: FastifyInstance, { operation, audit, rates, runOpen }: OpenRoute): void {
@@ -322,13 +322,13 @@ function registerOpenRoute(app: FastifyInstance, { operation, audit, rates, runO
  * Returns the request's caller and a call context that identifies the caller to other services.
  * @throws ColonnadeError `unauthorized`
  */
-export function callerOf(request: FastifyRequest): { principal: Principal; call: Call } {
+export function requireCaller(request: FastifyRequest): { principal: Principal; call: CallContext } {
   const { principal } = request;
   if (principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
   return { principal, call: { ...getAuditedCall(request), user: principal.sub } };
 }
 
-function getAuditedCall({ call, audit }: FastifyRequest): Call {
+function getAuditedCall({ call, audit }: FastifyRequest): CallContext {
   return audit === undefined ? call : { ...call, auditID: audit.auditID };
 }
 
@@ -371,7 +371,7 @@ function respondWithError(
   );
   request.problemCode = error.code;
   request.problemReason = error.reason;
-  if (PROBLEMS[error.code].status >= 500) {
+  if (HTTP_PROBLEMS[error.code].status >= 500) {
     const message = `${request.method} ${request.routeOptions.url ?? 'none'}: ${error.message}`;
     events.serverError(new ColonnadeError(error.code, message, { cause: error }));
   }

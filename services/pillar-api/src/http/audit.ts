@@ -3,34 +3,34 @@ import {
   type Auditor,
   type AuditPlugin,
   type AuditRecorder,
-  type AuditWatch,
-  auditPlugin,
-  eventRefOfBody,
-  explainRefOfBody,
-  pillarRef,
-  pillarRefOfBody,
+  type AuditTelemetry,
+  buildPillarRef,
+  createAuditPlugin,
+  getEventRefFromBody,
+  getExplainRefFromBody,
+  getPillarRefFromBody,
 } from '@colonnade/audit';
 import {
   AUDIT_CAUSE,
   AUDIT_DRY_RUN,
   AUDIT_PROPOSAL,
   AUDIT_RESULT,
-  identityNotes,
+  buildIdentityAnnotations,
   minionEnv,
   type ObjectRef,
   type PillarCreate,
-  zOwnEnv,
+  zPlainEnv,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
-import { groupOf } from '../auth/workload.ts';
-import { scopeNote } from '../estate/audit-changes.ts';
-import { readReason } from '../estate/reasons.ts';
-import { asksForce } from './actor.ts';
+import { getAuditGroup } from '../auth/workload.ts';
+import { buildScopeAnnotations } from '../estate/audit-changes.ts';
+import { parseReasonHeader } from '../estate/reasons.ts';
+import { isForced } from './actor.ts';
 import type { ParsedBody } from './body.ts';
-import type { Suppressed } from './denials.ts';
-import { PROBLEMS, writeProblem } from './problem.ts';
+import type { SuppressedDenials } from './denials.ts';
+import { HTTP_PROBLEMS, writeProblem } from './problem.ts';
 
 /** The number of sources listed in the summary record of suppressed denials, busiest first. */
 const MAX_LISTED_SOURCES = 10;
@@ -43,21 +43,21 @@ const notes = new WeakMap<FastifyRequest, Record<string, string>>();
  * Initializes a request's audit annotations with its reason. The handler may add more.
  * @throws ColonnadeError `bad_request`
  */
-export function notesOf(request: FastifyRequest): Record<string, string> {
-  const annotations = readReason(request.headers['colonnade-reason']);
+export function initAuditNotes(request: FastifyRequest): Record<string, string> {
+  const annotations = parseReasonHeader(request.headers['colonnade-reason']);
   notes.set(request, annotations);
   return annotations;
 }
 
 /** Records every request according to the audit policy. This file adds the parts that are specific to pillar-api. */
-export function createAudit(deps: {
+export function createApiAuditPlugin(deps: {
   auditor: AuditRecorder;
-  watch: AuditWatch;
+  watch: AuditTelemetry;
   mode: AuditMode | undefined;
   store: Pick<EstateStore, 'getPillar'>;
 }): AuditPlugin {
   const { auditor, watch, mode, store } = deps;
-  return auditPlugin({
+  return createAuditPlugin({
     auditor,
     watch,
     mode,
@@ -73,22 +73,22 @@ export function createAudit(deps: {
 }
 
 function getGroups({ workload, roles }: Principal): readonly string[] {
-  return workload === undefined ? roles : [groupOf(workload)];
+  return workload === undefined ? roles : [getAuditGroup(workload)];
 }
 
 /**
  * Writes one record that summarizes a minute's suppressed denials.
  * @throws ColonnadeError `bus_unavailable`
  */
-export async function recordSuppressed(
+export async function recordSuppressedDenials(
   auditor: Auditor,
   service: string,
-  suppressed: Suppressed,
+  suppressed: SuppressedDenials,
 ): Promise<void> {
   const topSources = [...suppressed.sources].sort(([, a], [, b]) => b - a).slice(0, MAX_LISTED_SOURCES);
   const span = auditor.begin({ verb: 'suppress', requestURI: '*', user: { username: service, groups: [] } });
   await span.complete({
-    code: PROBLEMS.rate_limited.status,
+    code: HTTP_PROBLEMS.rate_limited.status,
     reason: 'rate_limited',
     annotations: {
       'colonnade/decision': 'forbid',
@@ -105,15 +105,15 @@ async function locatePillar(
   ref: ObjectRef | undefined,
 ): Promise<ObjectRef | undefined> {
   const body = (request.body as ParsedBody | undefined)?.tree;
-  if (ref?.subresource === 'explain' && ref.name === undefined) return explainRefOfBody(body);
-  if (ref?.resource === 'events') return eventRefOfBody(body, serviceOf(request));
+  if (ref?.subresource === 'explain' && ref.name === undefined) return getExplainRefFromBody(body);
+  if (ref?.resource === 'events') return getEventRefFromBody(body, getCallerService(request));
   if (ref?.resource !== 'pillars') return undefined;
-  if (ref.uid === undefined) return pillarRefOfBody(body, ref.subresource);
+  if (ref.uid === undefined) return getPillarRefFromBody(body, ref.subresource);
   // Ignore store errors here: the handler makes the same query and reports them to the client.
   const pillar = await store.getPillar(ref.uid).catch(() => undefined);
   if (pillar === undefined) return undefined;
   pillarenvs.set(request, pillar.pillarenv);
-  return pillarRef(pillar, ref.subresource);
+  return buildPillarRef(pillar, ref.subresource);
 }
 
 /**
@@ -123,12 +123,12 @@ async function locatePillar(
 function getCreatedEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply): string | undefined {
   if (routeOptions.url !== '/pillars') return undefined;
   const pillar = (body as ParsedBody | undefined)?.tree as PillarCreate | null | undefined;
-  if (pillar?.tgt_type === 'root') return zOwnEnv.safeParse(pillar.env).data;
+  if (pillar?.tgt_type === 'root') return zPlainEnv.safeParse(pillar.env).data;
   if (pillar?.tgt_type !== 'minion' || reply.statusCode >= 400) return undefined;
   return minionEnv(pillar.minion_id ?? pillar.tgt_id ?? '', pillar.master ?? '');
 }
 
-export function serviceOf({ principal }: FastifyRequest): string | undefined {
+export function getCallerService({ principal }: FastifyRequest): string | undefined {
   const identity = principal?.workload?.kind === 'identity' ? principal.workload.identity : undefined;
   return identity?.workload.kind === 'service' ? identity.workload.service : undefined;
 }
@@ -140,15 +140,15 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
     ...(request.problemCode === undefined ? {} : { reason: request.problemCode }),
     annotations: {
       'colonnade/decision': denied ? 'forbid' : 'allow',
-      ...identityNotes(request.principal ?? {}),
+      ...buildIdentityAnnotations(request.principal ?? {}),
       ...notes.get(request),
       ...(reply.statusCode === 202 && notes.get(request)?.[AUDIT_PROPOSAL]
         ? { [AUDIT_RESULT]: 'proposed' }
         : {}),
-      ...scopeNote(pillarenvs.get(request) ?? getCreatedEnv(request, reply)).annotations,
+      ...buildScopeAnnotations(pillarenvs.get(request) ?? getCreatedEnv(request, reply)).annotations,
       ...(request.problemReason === undefined ? {} : { [AUDIT_CAUSE]: request.problemReason }),
       ...(isDryRun(request, reply) ? { [AUDIT_DRY_RUN]: 'true' } : {}),
-      ...(asksForce(request) ? { 'colonnade/forced': 'true' } : {}),
+      ...(isForced(request) ? { 'colonnade/forced': 'true' } : {}),
       ...(request.problemCode === 'bad_request' && request.raw.socket?.destroyed
         ? { 'colonnade/aborted': 'true' }
         : {}),

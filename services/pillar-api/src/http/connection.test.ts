@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { describe, it, type TestContext } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fastify } from 'fastify';
-import { limitArrival } from './connection.ts';
+import { enforceBodyTimeouts } from './connection.ts';
 import { acceptStreams } from './streamed-route.ts';
 
 /** Longer than any stall that a busy machine causes in this process, which is both the server and the client. */
@@ -16,7 +16,7 @@ const BYTES = 4 * 2 ** 20;
 async function post(t: TestContext, body: Readable): Promise<Response> {
   const app = fastify({ forceCloseConnections: true });
   t.after(() => app.close());
-  limitArrival(app, IDLE_TIMEOUT_MS);
+  enforceBodyTimeouts(app, IDLE_TIMEOUT_MS);
   acceptStreams(app, [TYPE]);
   app.post('/', { config: { accepts: [TYPE] } }, async (request) => {
     const readAhead = (request.body as Readable).pipe(new PassThrough());

@@ -17,14 +17,14 @@ const UNMATCHED_PATH = '/nowhere';
  * Requests that Node or the router would answer without running the hooks. They are rerouted to a path that matches no
  * route, so that they are authenticated, rate-limited and audited like any other.
  */
-export type Unrouted = {
+export type UnroutedHandler = {
   /** Fastify calls this when it cannot decode a path or an ID is too long. */
   take(app: FastifyInstance, error: unknown, raw: IncomingMessage, response: ServerResponse): void;
   /** Returns the reason that a request was rerouted, or undefined for an ordinary request. */
   reasonOf(request: FastifyRequest): ColonnadeError | undefined;
 };
 
-export function createUnrouted(): Unrouted {
+export function createUnroutedHandler(): UnroutedHandler {
   const reasons = new WeakMap<IncomingMessage, ColonnadeError>();
   return {
     take(app, error, raw, response) {
@@ -38,7 +38,7 @@ export function createUnrouted(): Unrouted {
 }
 
 /** Listens for the requests that Node would otherwise answer or drop by itself. */
-export function adoptUnrouted(app: FastifyInstance, unrouted: Unrouted): void {
+export function listenForUnrouted(app: FastifyInstance, unrouted: UnroutedHandler): void {
   // An unknown expectation may be ignored (RFC 9110, 10.1.1).
   app.server.on('checkExpectation', (raw, response) => app.routing(raw, response));
   app.server.on('connect', (raw, stream) => {
@@ -68,7 +68,7 @@ const BODY_TIMEOUT_MS = 30_000;
 const IDLE_TIMEOUT_MS = 60_000;
 
 /** Stops a client that sends its body slowly, or never, from holding a connection forever. */
-export function limitArrival(app: FastifyInstance, idleTimeoutMs: number = IDLE_TIMEOUT_MS): void {
+export function enforceBodyTimeouts(app: FastifyInstance, idleTimeoutMs: number = IDLE_TIMEOUT_MS): void {
   const timers = new WeakMap<FastifyRequest, NodeJS.Timeout>();
   app.addHook('onRequest', async (request) => {
     if (request.raw.complete) return;
@@ -92,7 +92,7 @@ export function limitArrival(app: FastifyInstance, idleTimeoutMs: number = IDLE_
 function timeOutRequest({ raw }: FastifyRequest): void {
   if (raw.complete) return;
   // Send the same response as Node's own request timeout.
-  answerBrokenRequest(Object.assign(new Error(), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), raw.socket);
+  rejectMalformedRequest(Object.assign(new Error(), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), raw.socket);
   raw.destroy();
 }
 
@@ -100,7 +100,7 @@ function timeOutRequest({ raw }: FastifyRequest): void {
  * Responds to malformed or incomplete HTTP by writing a problem document directly to the socket, then closes the
  * connection.
  */
-export function answerBrokenRequest(error: Error & { code?: string }, socket: Socket): void {
+export function rejectMalformedRequest(error: Error & { code?: string }, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
   const [statusLine, detail] =
     error.code === 'HPE_HEADER_OVERFLOW'

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createDenialLimit, type Suppressed } from './denials.ts';
+import { createDenialLimit, type SuppressedDenials } from './denials.ts';
 
 function setUp(perMinute: number) {
   const clock = { nowMs: 5 };
-  const reports: Suppressed[] = [];
-  const report = (suppressed: Suppressed) => void reports.push(suppressed);
+  const reports: SuppressedDenials[] = [];
+  const report = (suppressed: SuppressedDenials) => void reports.push(suppressed);
   const limit = createDenialLimit({ perMinute, report, nowMs: () => clock.nowMs });
   const countDenials = (source: string, count: number) =>
     Array.from({ length: count }, () => limit.count(source));

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import type { Events } from '../telemetry.ts';
-import { PROBLEMS } from './problem.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { HTTP_PROBLEMS } from './problem.ts';
 
 /**
  * Limits denied requests. Each one leaves a record in the AUDIT stream, and a full stream blocks all changes, so anyone
@@ -22,7 +22,7 @@ export type DenialLimit = AsyncDisposable & {
 };
 
 /** The denials in one minute that got no audit record of their own. */
-export type Suppressed = { total: number; sources: ReadonlyMap<string, number> };
+export type SuppressedDenials = { total: number; sources: ReadonlyMap<string, number> };
 
 const WINDOW_MS = 60_000;
 /** The maximum number of sources to track. Any further sources share one counter. */
@@ -32,7 +32,7 @@ const OTHERS = 'others';
 /** @param report called at the end of a minute and on disposal, if any denial was suppressed */
 export function createDenialLimit(options: {
   perMinute: number;
-  report: (suppressed: Suppressed) => Promise<void> | void;
+  report: (suppressed: SuppressedDenials) => Promise<void> | void;
   nowMs?: () => number;
 }): DenialLimit {
   const { perMinute, report, nowMs = () => performance.now() } = options;
@@ -72,12 +72,12 @@ export function createDenialLimit(options: {
  */
 export function limitDenials(
   denials: DenialLimit,
-  telemetry: Pick<Events, 'denialSuppressed'>,
+  telemetry: Pick<Telemetry, 'denialSuppressed'>,
   error: ColonnadeError,
   request: FastifyRequest,
   reply: FastifyReply,
 ): ColonnadeError {
-  if (![401, 403].includes(PROBLEMS[error.code].status)) return error;
+  if (![401, 403].includes(HTTP_PROBLEMS[error.code].status)) return error;
   const { principal, ip } = request;
   // A one-time token does not identify its holder until it is used.
   const isAnonymous = principal === undefined || principal.workload?.kind === 'enrolment';

@@ -1,19 +1,22 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
-export type Conditions = { ifMatch: '*' | readonly string[] | undefined; ifNoneMatch: '*' | undefined };
+export type Preconditions = { ifMatch: '*' | readonly string[] | undefined; ifNoneMatch: '*' | undefined };
 
 /**
  * Builds a record's ETag from its ID, the estate's incarnation and the tick of its last change. ETags never repeat,
  * because a recreated record has a new pid or a later tick, and a restored estate has a new incarnation.
  */
-export function etagOf(id: string, incarnation: string, tick: number): string {
+export function buildEtag(id: string, incarnation: string, tick: number): string {
   return `"${encodeURIComponent(id)}.${incarnation.slice(0, 8)}.${tick}"`;
 }
 
 const TAG_LIST = /^(?:W\/)?"[\x21\x23-\x7e]*"(?:\s*,\s*(?:W\/)?"[\x21\x23-\x7e]*")*$/u;
 
 /** @throws ColonnadeError `bad_request` */
-export function readConditions(ifMatch: string | undefined, ifNoneMatch: string | undefined): Conditions {
+export function parsePreconditions(
+  ifMatch: string | undefined,
+  ifNoneMatch: string | undefined,
+): Preconditions {
   if (ifNoneMatch !== undefined && ifNoneMatch.trim() !== '*') {
     throw new ColonnadeError('bad_request', 'only If-None-Match: * is supported', { field: 'If-None-Match' });
   }
@@ -32,7 +35,7 @@ function parseTags(text: string): '*' | readonly string[] {
 }
 
 /** @throws ColonnadeError `precondition_required` if If-Match is missing */
-export function requireIfMatch(conditions: Conditions): void {
+export function requireIfMatch(conditions: Preconditions): void {
   if (conditions.ifMatch !== undefined) return;
   const message =
     "send If-Match with the ETag that you read, so that you do not overwrite someone else's change";
@@ -40,7 +43,7 @@ export function requireIfMatch(conditions: Conditions): void {
 }
 
 /** Weak tags never match (RFC 9110, strong comparison). @throws ColonnadeError `precondition_required` or `precondition_failed` */
-export function checkIfMatch(conditions: Conditions, etag: string): void {
+export function checkIfMatch(conditions: Preconditions, etag: string): void {
   requireIfMatch(conditions);
   if (conditions.ifMatch === '*' || conditions.ifMatch?.includes(etag)) return;
   throw new ColonnadeError('precondition_failed', 'it has changed since you read it: read it again', {
@@ -54,9 +57,9 @@ export function checkIfMatch(conditions: Conditions, etag: string): void {
  * @param etag undefined if the record does not exist
  * @throws ColonnadeError `precondition_required` or `precondition_failed`
  */
-export function checkPut(
+export function checkPutPreconditions(
   noun: string,
-  conditions: Conditions,
+  conditions: Preconditions,
   etag: string | undefined,
   verb = 'create',
 ): void {
@@ -77,7 +80,7 @@ export function checkPut(
 }
 
 /** Turns `already_exists` into the failed precondition that a client with If-None-Match: * expects. */
-export function asFailedCreate(error: unknown, conditions: Conditions): unknown {
+export function toCreatePreconditionError(error: unknown, conditions: Preconditions): unknown {
   if (conditions.ifNoneMatch === undefined || !(error instanceof ColonnadeError)) return error;
   if (error.code !== 'already_exists') return error;
   return new ColonnadeError('precondition_failed', error.message, { field: 'If-None-Match', cause: error });

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import type { AnswerDraft, EstateStore, WriteResult } from '@colonnade/estate-store';
+import type { EstateStore, SavedResponseDraft, WriteResult } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Kms } from '../kms/kms.ts';
-import type { Input } from './route.ts';
+import type { HandlerInput } from './route.ts';
 
 type IdempotentRequest = Pick<
-  Input<unknown, unknown, unknown>,
+  HandlerInput<unknown, unknown, unknown>,
   'principal' | 'bodySha256' | 'idempotencyKey' | 'call'
 >;
 
 /** A write's result, and the data stored to replay its response. That data never includes a pillar's value. */
 type IdempotentWrite = { result: WriteResult; kept: Value };
 /** Builds the idempotency row for the write's transaction, or returns undefined if the request has no key. */
-type BuildReplayRow = (replayData: Value) => AnswerDraft | undefined;
+type BuildReplayRow = (replayData: Value) => SavedResponseDraft | undefined;
 
 /**
  * Runs a request at most once per principal, route and Idempotency-Key. The idempotency row is written in the same

@@ -1,7 +1,7 @@
-import { ColonnadeError, type Method, OPERATIONS } from '@colonnade/contracts';
+import { ColonnadeError, type HttpMethod, OPERATIONS } from '@colonnade/contracts';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 
-const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
+const METHODS: readonly HttpMethod[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 const OPERATION_NAMES: ReadonlySet<string> = new Set(OPERATIONS.map(({ name }) => name));
 
 /** Returns the error for a request that matches no route, and sets `Allow` if the path supports other methods. */
@@ -38,7 +38,7 @@ export function wrongRoleError(): ColonnadeError {
  * Rejects a path such as `GET /masters/`, so that a script with an empty ID fails instead of getting the list.
  * @throws ColonnadeError `not_found`, pointing to the list route
  */
-export function refuseEmptyId(request: FastifyRequest): void {
+export function rejectIfEmptyId(request: FastifyRequest): void {
   const path = getPath(request);
   if (request.method !== 'GET' || !path.endsWith('/')) return;
   const list = `GET ${path.slice(0, -1)}`;

@@ -2,16 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { fc } from '../../../../test/support/property.ts';
-import { cutPage, pageOptions, readCursor, writeCursor } from './pages.ts';
+import { decodeCursor, encodeCursor, parsePageOptions, slicePage } from './pages.ts';
 
 test('a cursor survives a round trip', () => {
   fc.assert(
-    fc.property(fc.string({ unit: 'grapheme' }), (key) => readCursor(writeCursor(key) ?? undefined) === key),
+    fc.property(
+      fc.string({ unit: 'grapheme' }),
+      (key) => decodeCursor(encodeCursor(key) ?? undefined) === key,
+    ),
   );
 });
 
 test('an invalid cursor is refused', () => {
-  const cursor = writeCursor('m1/web-1') ?? '';
+  const cursor = encodeCursor('m1/web-1') ?? '';
   for (const bad of [
     'x',
     `${cursor}=`,
@@ -20,7 +23,7 @@ test('an invalid cursor is refused', () => {
     cursor.slice(1),
   ]) {
     assert.throws(
-      () => readCursor(bad),
+      () => decodeCursor(bad),
       (error) => error instanceof ColonnadeError && error.field === 'cursor',
       bad,
     );
@@ -39,11 +42,11 @@ test('paging through a changing list returns each remaining row exactly once', (
         let cursor: string | null = null;
         let pages = 0;
         do {
-          const options = pageOptions({ limit, ...(cursor === null ? {} : { cursor }) });
+          const options = parsePageOptions({ limit, ...(cursor === null ? {} : { cursor }) });
           const present = pages === 0 ? keys : keys.filter((key) => key !== dropped);
-          const { rows, next } = cutPage(present, options, (key) => key);
+          const { rows, next } = slicePage(present, options, (key) => key);
           seen.push(...rows);
-          cursor = writeCursor(next);
+          cursor = encodeCursor(next);
           pages += 1;
         } while (cursor !== null);
         assert.deepEqual([...new Set(seen)], seen);

@@ -1,35 +1,38 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 
 const DEFAULT_PAGE_ROWS = 100;
 
 const PREFIX = 'c1:';
 
 /** Encodes an opaque cursor, which clients pass back without interpreting it. */
-export function writeCursor(after: string | undefined): string | null {
+export function encodeCursor(after: string | undefined): string | null {
   return after === undefined ? null : Buffer.from(PREFIX + after).toString('base64url');
 }
 
 /** @throws ColonnadeError `unprocessable` if this API did not issue the cursor */
-export function readCursor(cursor: string | undefined): string | undefined {
+export function decodeCursor(cursor: string | undefined): string | undefined {
   if (cursor === undefined) return undefined;
   const text = Buffer.from(cursor, 'base64url').toString('utf8');
-  if (text.startsWith(PREFIX) && writeCursor(text.slice(PREFIX.length)) === cursor)
+  if (text.startsWith(PREFIX) && encodeCursor(text.slice(PREFIX.length)) === cursor)
     return text.slice(PREFIX.length);
   throw new ColonnadeError('unprocessable', 'cursor: was not issued by this API; start from the first page', {
     field: 'cursor',
   });
 }
 
-export function pageOptions(query: { limit?: string | number | undefined; cursor?: string | undefined }): {
+export function parsePageOptions(query: {
+  limit?: string | number | undefined;
+  cursor?: string | undefined;
+}): {
   after: string | undefined;
   limit: number;
 } {
-  return { after: readCursor(query.cursor), limit: Number(query.limit ?? DEFAULT_PAGE_ROWS) };
+  return { after: decodeCursor(query.cursor), limit: Number(query.limit ?? DEFAULT_PAGE_ROWS) };
 }
 
 /** Takes one page from a list that is already in memory. Rows are sorted by key, in code unit order. */
-export function cutPage<T>(
+export function slicePage<T>(
   allRows: readonly T[],
   page: { after: string | undefined; limit: number },
   getKey: (row: T) => string,
@@ -49,7 +52,7 @@ const MAX_PAGE_BYTES = 4 * 1024 * 1024;
 /** Caps the chunks scanned for one response, in case most rows are filtered out. */
 const MAX_CHUNKS = 100;
 
-export type Filled<T, K> = { rows: readonly T[]; next: K | undefined };
+export type RowPage<T, K> = { rows: readonly T[]; next: K | undefined };
 
 /**
  * Fills a page chunk by chunk until it reaches the row, byte or chunk limit. A short page may therefore still have a
@@ -57,11 +60,11 @@ export type Filled<T, K> = { rows: readonly T[]; next: K | undefined };
  */
 export async function fillPage<T, K>(
   page: { after: K | undefined; limit: number },
-  read: (page: { after: K | undefined; limit: number }) => Promise<Filled<T, K>>,
+  read: (page: { after: K | undefined; limit: number }) => Promise<RowPage<T, K>>,
   shouldInclude: (row: T) => boolean | Promise<boolean>,
   getKey: (row: T) => K,
   getSizedValue: (row: T) => Value,
-): Promise<Filled<T, K>> {
+): Promise<RowPage<T, K>> {
   const rows: T[] = [];
   let bytes = 0;
   let { after } = page;
@@ -70,7 +73,7 @@ export async function fillPage<T, K>(
     for (const [index, row] of chunk.rows.entries()) {
       if (!(await shouldInclude(row))) continue;
       rows.push(row);
-      bytes += canonicalBytes(getSizedValue(row)).length;
+      bytes += toCanonicalBytes(getSizedValue(row)).length;
       if (rows.length < page.limit && bytes < MAX_PAGE_BYTES) continue;
       const isLast = index === chunk.rows.length - 1 && chunk.next === undefined;
       return { rows, next: isLast ? undefined : getKey(row) };

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, ERROR_CODES } from '@colonnade/contracts';
 import { parseBody } from './body.ts';
-import { fromHttpError, PROBLEMS, toProblem } from './problem.ts';
+import { fromHttpError, HTTP_PROBLEMS, toProblem } from './problem.ts';
 
 test('every code has a status, and retryable errors use 409, 429 or 503', () => {
   for (const code of ERROR_CODES) {
-    const { status, title } = PROBLEMS[code];
+    const { status, title } = HTTP_PROBLEMS[code];
     assert.ok(status >= 400 && status <= 504 && title !== '', code);
     // Clients honor `Retry-After` only for these statuses.
     if (new ColonnadeError(code, '').retryable) assert.ok([409, 429, 503].includes(status), code);

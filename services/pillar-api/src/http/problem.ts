@@ -4,18 +4,18 @@ import {
   encodeText,
   LIMITS,
   PROBLEM_MEDIA_TYPE,
-  type Problem,
+  type ProblemDocument,
   toColonnadeError,
-  zProblem,
+  zProblemDocument,
 } from '@colonnade/contracts';
-import { currentTraceId } from '@colonnade/service-kit/spans';
+import { getCurrentTraceId } from '@colonnade/service-kit/spans';
 import { ValueError } from '@colonnade/value';
 import type { FastifyReply } from 'fastify';
 
 type ProblemType = { status: number; title: string };
 
 /** The only mapping from error codes to HTTP statuses. */
-export const PROBLEMS: Readonly<Record<ErrorCode, ProblemType>> = {
+export const HTTP_PROBLEMS: Readonly<Record<ErrorCode, ProblemType>> = {
   bad_request: { status: 400, title: 'Bad request' },
   unauthorized: { status: 401, title: 'Not authenticated' },
   forbidden: { status: 403, title: 'Not allowed' },
@@ -56,8 +56,8 @@ const RETRY_AFTER_S = '1';
 /**
  * Builds the problem document (RFC 9457) for an error. The cause is hidden, except for the position of a parse error.
  */
-export function toProblem(error: ColonnadeError, requestId: string): Problem {
-  const { status, title } = PROBLEMS[error.code];
+export function toProblem(error: ColonnadeError, requestId: string): ProblemDocument {
+  const { status, title } = HTTP_PROBLEMS[error.code];
   return {
     type: `urn:colonnade:error:${error.code}`,
     title,
@@ -68,19 +68,19 @@ export function toProblem(error: ColonnadeError, requestId: string): Problem {
     reason: error.reason,
     details: error.details && toWellFormedDetails(error.details),
     instance: `urn:uuid:${requestId}`,
-    trace_id: currentTraceId(),
+    trace_id: getCurrentTraceId(),
     field: error.field?.toWellFormed(),
     position: getParsePosition(error.cause),
   };
 }
 
 /** Repairs the strings in an error's details, because a truncated name can end in half a surrogate pair. */
-function toWellFormedDetails(details: object): Problem['details'] {
+function toWellFormedDetails(details: object): ProblemDocument['details'] {
   const repair = (value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value);
   return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, repair(value)]));
 }
 
-function getParsePosition(cause: unknown): Problem['position'] {
+function getParsePosition(cause: unknown): ProblemDocument['position'] {
   if (!(cause instanceof ValueError)) return undefined;
   const { offset, line, column } = cause;
   return offset === undefined || line === undefined || column === undefined
@@ -91,10 +91,10 @@ function getParsePosition(cause: unknown): Problem['position'] {
 /** Turns a reply into a problem response, removes any headers meant for a success, and returns the body. */
 export function writeProblem(reply: FastifyReply, error: ColonnadeError, requestId: string): string {
   for (const header of ['etag', 'location', 'content-length']) reply.removeHeader(header);
-  reply.code(PROBLEMS[error.code].status).header('content-type', PROBLEM_MEDIA_TYPE);
+  reply.code(HTTP_PROBLEMS[error.code].status).header('content-type', PROBLEM_MEDIA_TYPE);
   if (error.code === 'unauthorized') reply.header('www-authenticate', 'Bearer realm="colonnade"');
   if (error.retryable && !reply.hasHeader('retry-after')) reply.header('retry-after', RETRY_AFTER_S);
-  return encodeText(zProblem, toProblem(error, requestId));
+  return encodeText(zProblemDocument, toProblem(error, requestId));
 }
 
 /** Replaces Fastify's errors with our own, because its messages may echo the client's input. */

@@ -7,7 +7,7 @@ import type { FastifyReply } from 'fastify';
  * draft-ietf-httpapi-ratelimit-headers that most clients understand.
  * @throws ColonnadeError `rate_limited`
  */
-export function limitRate(rates: RateLimiter, key: string, reply: FastifyReply, count = 1): void {
+export function enforceRateLimit(rates: RateLimiter, key: string, reply: FastifyReply, count = 1): void {
   const { allowed, limit, remaining, resetMs } = rates.take(key, count);
   const resetS = Math.ceil(resetMs / 1000);
   reply.header('ratelimit-limit', String(limit));

@@ -1,12 +1,12 @@
-import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordOptions, type ScopeTarget } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, selectOn } from '../auth/rights.ts';
+import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change } from '../estate/pipeline-types.ts';
+import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { checkIfMatch, requireIfMatch } from './etag.ts';
-import { type Filled, fillPage, pageOptions, writeCursor } from './pages.ts';
-import type { Answer, Input } from './route.ts';
+import { encodeCursor, fillPage, parsePageOptions, type RowPage } from './pages.ts';
+import type { HandlerInput, HandlerResult } from './route.ts';
 
 /** A kind of record that the API lists, shows, changes and deletes. */
 type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
@@ -31,21 +31,21 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
 };
 
 type RecordRequest<P> = Pick<
-  Input<P, unknown, unknown>,
+  HandlerInput<P, unknown, unknown>,
   'principal' | 'permission' | 'params' | 'conditions' | 'needsIfMatch'
 >;
-type RecordChangeRequest<P> = RecordRequest<P> & Pick<Change, 'actor'>;
+type RecordChangeRequest<P> = RecordRequest<P> & Pick<ChangeRequest, 'actor'>;
 /** A change without its actor, which comes from the request. */
-export type Draft = Omit<Change, 'actor'>;
-type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'permission'>;
-type PageQuery = Parameters<typeof pageOptions>[0];
+export type ChangeDraft = Omit<ChangeRequest, 'actor'>;
+type Caller = Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'permission'>;
+type PageQuery = Parameters<typeof parsePageOptions>[0];
 type PageReader<R> = (
   options: { after: string | undefined; limit: number },
   isVisible: (record: R) => boolean,
-) => Promise<Filled<R, string>>;
+) => Promise<RowPage<R, string>>;
 
 /** Shared permission checks, ETag handling and paging for the handlers of every kind of record. */
-export function recordsOf<P, R extends { tick: number }, V extends { etag: string }>(
+export function createRecordHandlers<P, R extends { tick: number }, V extends { etag: string }>(
   estate: Estate,
   { what, find: read, view, target, checkChange, large }: RecordKind<P, R, V>,
 ) {
@@ -53,8 +53,8 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
   const find = async ({ principal, permission, params }: RecordRequest<P>): Promise<R> => {
     const record = await read(params);
     if (record === undefined)
-      throw new ColonnadeError('not_found', `there is no such ${what}`, missing(what));
-    if (target !== undefined) await requireOn(principal, permission, target(record));
+      throw new ColonnadeError('not_found', `there is no such ${what}`, missingRecordOptions(what));
+    if (target !== undefined) await requirePermissionOn(principal, permission, target(record));
     return record;
   };
   /**
@@ -75,10 +75,10 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     { principal, permission }: Caller,
     query: PageQuery,
     readPage: PageReader<R>,
-  ): Promise<Answer<{ items: V[]; next_cursor: string | null }>> => {
-    const select = target === undefined ? undefined : await selectOn(principal, permission);
+  ): Promise<HandlerResult<{ items: V[]; next_cursor: string | null }>> => {
+    const select = target === undefined ? undefined : await createPermissionFilter(principal, permission);
     const isVisible = (record: R) => target === undefined || select?.(target(record)) === true;
-    const options = pageOptions(query);
+    const options = parsePageOptions(query);
     const { rows, next } =
       large === undefined
         ? await readPage(options, isVisible)
@@ -91,13 +91,13 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
           );
     const incarnation = await estate.incarnation();
     const items = rows.filter(isVisible).map((record) => view(record, incarnation));
-    return { body: { items, next_cursor: writeCursor(next) } };
+    return { body: { items, next_cursor: encodeCursor(next) } };
   };
   return {
     find,
     findToChange,
     page,
-    get: async (input: RecordRequest<P>): Promise<Answer<V>> => {
+    get: async (input: RecordRequest<P>): Promise<HandlerResult<V>> => {
       return { body: view(await find(input), await estate.incarnation()) };
     },
     list: (readPage: PageReader<R>) => (input: Caller & { query: PageQuery }) =>
@@ -105,9 +105,9 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     /** @param buildChange returns the updated record and the change to write */
     change:
       <I extends RecordChangeRequest<P>>(
-        buildChange: (before: R, input: I) => Promise<Draft & { record: Omit<R, 'tick'> }>,
+        buildChange: (before: R, input: I) => Promise<ChangeDraft & { record: Omit<R, 'tick'> }>,
       ) =>
-      async (input: I): Promise<Answer<V> & { warnings: readonly string[] }> => {
+      async (input: I): Promise<HandlerResult<V> & { warnings: readonly string[] }> => {
         const { record, ...drafts } = await buildChange(await findToChange(input), input);
         const { clock, atMs, warnings } = await estate.submit({ actor: input.actor, ...drafts });
         const metadata = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
@@ -116,10 +116,10 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     /** @param mapError turns a failed write into the client's error */
     remove:
       <I extends RecordChangeRequest<P>>(
-        write: (record: R, input: I) => Promise<Draft>,
+        write: (record: R, input: I) => Promise<ChangeDraft>,
         mapError = (error: unknown, _record: R): unknown => error,
       ) =>
-      async (input: I): Promise<Answer<undefined>> => {
+      async (input: I): Promise<HandlerResult<undefined>> => {
         const record = await findToChange(input);
         const drafts = await write(record, input);
         await estate.submit({ actor: input.actor, ...drafts }).catch((error) => {

@@ -1,13 +1,13 @@
 import type { AuditPlugin } from '@colonnade/audit';
 import type { ColonnadeError } from '@colonnade/contracts';
-import { canonicalText } from '@colonnade/value';
+import { stringifyCanonical } from '@colonnade/value';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Principal } from '../auth/authenticate.ts';
 import type { ParsedBody } from './body.ts';
 import { fromHttpError } from './problem.ts';
 
 /** A request that was refused, either by its handler or before it got there. */
-export type Refusal = {
+export type RequestRefusal = {
   principal: Principal;
   error: ColonnadeError;
   /**
@@ -21,7 +21,7 @@ export type Refusal = {
  * Lets a route react to a refusal before the response is sent.
  * @returns the action to run, or undefined if there is none
  */
-export type OnRefused = (refusal: Refusal) => (() => Promise<void>) | undefined;
+export type OnRefused = (refusal: RequestRefusal) => (() => Promise<void>) | undefined;
 
 /**
  * Runs a route's reaction to a refusal. The request is audited first, just as it would be before a handler runs.
@@ -51,5 +51,5 @@ export function runRefusalHandler(
 
 function getBodyText({ body, unparsed }: FastifyRequest): string {
   const parsed = body as ParsedBody | undefined;
-  return parsed === undefined ? (unparsed?.toString('utf8') ?? '') : canonicalText(parsed.tree);
+  return parsed === undefined ? (unparsed?.toString('utf8') ?? '') : stringifyCanonical(parsed.tree);
 }

@@ -1,17 +1,17 @@
 // Registers the admin token in BOOTSTRAP_TOKEN_FILE.
 import type { Auditor } from '@colonnade/audit';
-import { apiTokenId, BOOTSTRAP_SUB, ColonnadeError, startCall } from '@colonnade/contracts';
+import { BOOTSTRAP_SUB, ColonnadeError, parseApiTokenId, startCall } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { readPrivateText } from '@colonnade/service-kit';
 import { hashToken, isLiveAdmin } from '../auth/api-token.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { Events } from '../telemetry.ts';
-import { isRetired } from './retired-token.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { isRetiredToken } from './retired-token.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
   file: string | undefined;
-  events: Pick<Events, 'bootstrapped'>;
+  events: Pick<Telemetry, 'bootstrapped'>;
 };
 
 const KMS_TIMEOUT_MS = 5000;
@@ -24,7 +24,8 @@ const KMS_TIMEOUT_MS = 5000;
 export async function registerFirstAdmin(deps: Deps): Promise<void> {
   if (deps.file === undefined) return;
   const nowMs = Date.now();
-  if ((await deps.store.listTokens()).some((token) => isLiveAdmin(token, nowMs) || isRetired(token))) return;
+  if ((await deps.store.listTokens()).some((token) => isLiveAdmin(token, nowMs) || isRetiredToken(token)))
+    return;
   await register(deps, readToken(deps.file));
 }
 
@@ -56,7 +57,7 @@ export async function registerNewAdmin(
 
 function readToken(file: string): { id: string; token: string } {
   const token = readPrivateText(file, 'BOOTSTRAP_TOKEN_FILE');
-  const id = apiTokenId(token);
+  const id = parseApiTokenId(token);
   if (id !== undefined) return { id, token };
   throw new ColonnadeError(
     'misconfigured',

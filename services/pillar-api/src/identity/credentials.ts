@@ -1,15 +1,15 @@
 // Masters and services list only the IDs of their tokens and enrollments. The kinds, expiries and uses are evidence,
 // which can be missing, so an ID without any counts as valid.
 
-import { type Call, toColonnadeError } from '@colonnade/contracts';
-import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
+import { type CallContext, toColonnadeError } from '@colonnade/contracts';
+import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Kms } from '../kms/kms.ts';
-import { noteMinions, readClock } from '../minions/states/record.ts';
-import type { Events } from '../telemetry.ts';
+import { readClock, recordMinionEvidence } from '../minions/states/record.ts';
+import type { Telemetry } from '../telemetry.ts';
 
 type Store = Pick<EstateStore, 'snapshot' | 'noteMinions' | 'getCredentials'>;
-type CredentialNote = NonNullable<MinionNotes['credentials']>[number];
+type CredentialNote = NonNullable<MinionEvidence['credentials']>[number];
 export type Credential = Omit<CredentialNote, 'master' | 'service'>;
 
 /** A use is stored at most this often. */
@@ -28,10 +28,10 @@ export async function readCredentials(store: Store, ids: readonly string[]): Pro
  * checks that no host has a key.
  * @returns the revoked IDs
  */
-export async function revokeExpired(
+export async function revokeExpiredCredentials(
   store: Store,
   kms: Kms,
-  { principal, call }: { principal: Principal; call: Call },
+  { principal, call }: { principal: Principal; call: CallContext },
   ids: readonly string[],
   nowMs: number,
 ): Promise<string[]> {
@@ -52,9 +52,9 @@ export async function revokeExpired(
 }
 
 /** Stores a new credential or its use. A failure is only logged, because the credential works without the note. */
-export async function noteCredential(
+export async function recordCredential(
   store: Store,
-  telemetry: Pick<Events, 'jobFailed'>,
+  telemetry: Pick<Telemetry, 'jobFailed'>,
   credential: CredentialNote,
 ): Promise<void> {
   const { id, usedAtMs = 0 } = credential;
@@ -62,7 +62,7 @@ export async function noteCredential(
     const [existing] = await readCredentials(store, [id]);
     if (existing?.usedAtMs !== undefined && Math.abs(usedAtMs - existing.usedAtMs) < USE_RECORD_INTERVAL_MS)
       return;
-    await noteMinions(store, { credentials: [credential] });
+    await recordMinionEvidence(store, { credentials: [credential] });
   } catch (error) {
     telemetry.jobFailed('noteCredential', error);
   }

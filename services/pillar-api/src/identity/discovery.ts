@@ -1,6 +1,6 @@
-import { JWKS_KEEP_S, toColonnadeError } from '@colonnade/contracts';
+import { JWKS_CLIENT_CACHE_S, toColonnadeError } from '@colonnade/contracts';
 import type { KeySet } from '@colonnade/identity';
-import type { OpsAnswer, OpsRoute } from '@colonnade/service-kit';
+import type { OpsResponse, OpsRoute } from '@colonnade/service-kit';
 
 /**
  * OpenID Connect Discovery 1.0 and RFC 7517. These routes need no token, because they serve verifiers that know only
@@ -35,9 +35,9 @@ export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
   ];
 }
 
-async function buildPublicResponse(read: () => Promise<object>, contentType: string): Promise<OpsAnswer> {
+async function buildPublicResponse(read: () => Promise<object>, contentType: string): Promise<OpsResponse> {
   try {
-    const headers = { 'cache-control': `public, max-age=${JWKS_KEEP_S}` };
+    const headers = { 'cache-control': `public, max-age=${JWKS_CLIENT_CACHE_S}` };
     return { status: 200, contentType, body: JSON.stringify(await read()), headers };
   } catch (error) {
     const { code } = toColonnadeError(error);

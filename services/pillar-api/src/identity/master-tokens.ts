@@ -1,7 +1,7 @@
-import { type Call, ColonnadeError, restartCall, type zMasterToken } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, restartCall, type zMasterToken } from '@colonnade/contracts';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
-import { viewTime } from '../estate/view-fields.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
 import type { Kms } from '../kms/kms.ts';
 
 /** The default is a full year, because only an admin can renew a master's token. */
@@ -9,24 +9,24 @@ const DEFAULT_LIFETIME_S = 365 * 86_400;
 const CLEANUP_BUDGET_MS = 2000;
 
 /** Asks crypto-kms to issue a token for a master, using the admin's grant. */
-export async function issueToken(
+export async function issueMasterToken(
   kms: Kms,
   principal: Principal,
   master: string,
   lifetimeS: number | undefined,
-  call: Call,
+  call: CallContext,
 ): Promise<z.output<typeof zMasterToken>> {
   const request = { master, lifetime_s: lifetimeS ?? DEFAULT_LIFETIME_S };
   const issued = await kms.issueMaster(principal, request, call);
-  return { jti: issued.jti, token: issued.token, expires_at: viewTime(issued.expires_at_ms) };
+  return { jti: issued.jti, token: issued.token, expires_at: toIsoTime(issued.expires_at_ms) };
 }
 
 /** Waits for the write that makes a new token valid, and tries to revoke the token if that write fails. */
-export async function revokeQuietly<T>(
+export async function revokeIfWriteFails<T>(
   kms: Kms,
   principal: Principal,
   jti: string,
-  call: Call,
+  call: CallContext,
   pendingWrite: Promise<T>,
 ): Promise<T> {
   try {
@@ -42,7 +42,7 @@ export async function revokeQuietly<T>(
  * Builds the error for a deletion that hit a concurrent change after it had already revoked tokens in crypto-kms. Those
  * tokens stay revoked.
  */
-export function asHalfDeleted(error: unknown, summary: string, advice: string): unknown {
+export function toPartialDeleteError(error: unknown, summary: string, advice: string): unknown {
   if (!(error instanceof ColonnadeError)) return error;
   if (error.code !== 'conflict' && error.code !== 'precondition_failed') return error;
   return new ColonnadeError('conflict', `${summary}: ${error.message}. Read it again; ${advice}`, {

@@ -1,37 +1,37 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  getSealedPart,
   LIMITS,
+  type listWorkloadScopes,
   type OpenContext,
-  type ownScopes,
   readOutline,
-  restoreOrder,
-  sealedPart,
+  restoreKeyOrder,
   type Workload,
   type zOwnPillars,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { createResolver, factsOf, faultError, holdsSecrets } from '@colonnade/merge';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { buildMinionFacts, createOutlineResolver, needsDecryption, toResolveError } from '@colonnade/merge';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Estate } from '../estate/estate.ts';
 import { pickSnapshot } from '../estate/read-snapshot.ts';
 import type { Kms } from '../kms/kms.ts';
-import { toWire } from '../kms/kms-check.ts';
+import { toWireContext } from '../kms/kms-check.ts';
 
-type Scope = ReturnType<typeof ownScopes>[number];
+type Scope = ReturnType<typeof listWorkloadScopes>[number];
 
 /**
  * Reads a consistent snapshot of a workload's pillars and decrypts their secrets, or fails as a whole. crypto-kms
  * decrypts them with the workload's own token, and checks the signature, state and scope itself.
  * @throws ColonnadeError `unauthorized` if the task has ended in the meantime | `too_large` | any crypto-kms error
  */
-export async function readOwnPillars(
+export async function readWorkloadPillars(
   deps: { estate: Pick<Estate, 'store'>; kms: Pick<Kms, 'openForWorkload'> },
   workload: Workload,
   token: string,
   scopes: readonly Scope[],
-  call: Call,
+  call: CallContext,
 ): Promise<z.output<typeof zOwnPillars>> {
   const pillarenvs = scopes.map(({ pillarenv }) => pillarenv);
   const snapshot = await pickSnapshot(deps.estate.store, {
@@ -46,7 +46,7 @@ export async function readOwnPillars(
   );
   const rows = pillars.filter(isSelfContained);
   checkSize(rows);
-  const decrypted = await decryptAll(deps.kms, token, rows.filter(holdsSecrets), call);
+  const decrypted = await decryptAll(deps.kms, token, rows.filter(needsDecryption), call);
   const items = rows.map((row) => ({
     name: row.name,
     tgt_type: row.tgtType,
@@ -72,7 +72,7 @@ function isSelfContained({ value }: PillarRecord): boolean {
 }
 
 function checkSize(rows: readonly PillarRecord[]): void {
-  const bytes = rows.reduce((sum, { value }) => sum + canonicalBytes(value).length, 0);
+  const bytes = rows.reduce((sum, { value }) => sum + toCanonicalBytes(value).length, 0);
   if (bytes <= LIMITS.ownPillarsBytes) return;
   throw new ColonnadeError('too_large', `the pillars add up to more than ${LIMITS.ownPillarsBytes} bytes`);
 }
@@ -80,9 +80,9 @@ function checkSize(rows: readonly PillarRecord[]): void {
 function getDecryptedValue(decrypted: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
   if (readOutline(row.value) !== undefined) {
     const key = { name: row.name, strategy: 'whole', layers: [row] } as const;
-    const resolver = createResolver(() => key, { facts: factsOf('', ''), opened: decrypted });
+    const resolver = createOutlineResolver(() => key, { facts: buildMinionFacts('', ''), opened: decrypted });
     const { value } = resolver.resolve(row.name);
-    if (resolver.faults[0] !== undefined) throw faultError(resolver.faults[0]);
+    if (resolver.faults[0] !== undefined) throw toResolveError(resolver.faults[0]);
     return value;
   }
   const value = decrypted.get(row);
@@ -95,20 +95,20 @@ async function decryptAll(
   kms: Pick<Kms, 'openForWorkload'>,
   token: string,
   rows: readonly PillarRecord[],
-  call: Call,
+  call: CallContext,
 ): Promise<ReadonlyMap<PillarRecord, Value>> {
   const decrypted = new Map<PillarRecord, Value>();
   for (const batch of splitIntoBatches(rows)) {
     const items = batch.map((row): { context: OpenContext; enc: Value } => ({
-      context: toWire(row),
-      enc: sealedPart(row.value),
+      context: toWireContext(row),
+      enc: getSealedPart(row.value),
     }));
     const reply = await kms.openForWorkload({ token, items }, call);
     for (const [index, row] of batch.entries()) {
       const item = reply.items[index];
       if (item === undefined) throw new ColonnadeError('internal', 'crypto-kms returned too few items');
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
-      decrypted.set(row, restoreOrder(item.result, row.value));
+      decrypted.set(row, restoreKeyOrder(item.result, row.value));
     }
   }
   return decrypted;
@@ -122,7 +122,7 @@ function splitIntoBatches(rows: readonly PillarRecord[]): PillarRecord[][] {
   const batches: PillarRecord[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   for (const row of rows) {
-    const size = canonicalBytes(row.value).length;
+    const size = toCanonicalBytes(row.value).length;
     if (bytes + size > LIMITS.kmsBatchBytes / 2 || (batches.at(-1)?.length ?? 0) >= LIMITS.kmsBatchItems) {
       batches.push([]);
       bytes = 0;

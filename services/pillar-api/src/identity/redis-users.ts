@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
-import { masterAclRules, masterRedisUser } from '@colonnade/contracts';
+import { buildMasterAclRules, masterRedisUser } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 /**
@@ -9,7 +9,7 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
  */
 export async function createRedisUser(master: string, dir: string | undefined) {
   const [user, password] = [masterRedisUser(master), randomBytes(32).toString('base64url')];
-  const rules = [...masterAclRules(master, password)];
+  const rules = [...buildMasterAclRules(master, password)];
   if (dir !== undefined)
     await replaceFile(path.join(dir, `${user}.acl`), `user ${user} ${rules.join(' ')}\n`, { mode: 0o600 });
   return { redis_user: user, redis_password: password, redis_acl_rules: rules };

@@ -15,7 +15,8 @@ const RETIREMENT_MARKER_ID = 'retired.bootstrap';
 const isBootstrapToken = (token: ApiTokenRecord) =>
   token.sub === BOOTSTRAP_SUB && !isSignIn(token) && !isRevocation(token);
 
-export const isRetired = (token: ApiTokenRecord): boolean => isBootstrapToken(token) && token.hash === '';
+export const isRetiredToken = (token: ApiTokenRecord): boolean =>
+  isBootstrapToken(token) && token.hash === '';
 
 /**
  * Removes the hash and roles from every bootstrap token, including any that a restore brought back.
@@ -42,7 +43,7 @@ export async function retireBootstrapTokens(
       // Another process on the same store got there first.
       if (!(error instanceof ColonnadeError && error.code === 'already_exists')) throw error;
     });
-  const ids = tokens.filter((token) => !isRetired(token)).map(({ id }) => id);
+  const ids = tokens.filter((token) => !isRetiredToken(token)).map(({ id }) => id);
   for (const id of ids) await put(id, undefined);
   return ids;
 }
@@ -50,7 +51,7 @@ export async function retireBootstrapTokens(
 /**
  * Audits the retirement. This happens after the change, so that an audit outage cannot keep a retired token working.
  */
-export async function recordRetired(auditor: Auditor, ids: readonly string[]): Promise<void> {
+export async function auditRetiredTokens(auditor: Auditor, ids: readonly string[]): Promise<void> {
   for (const name of ids) {
     const span = auditor.begin({
       verb: 'delete',

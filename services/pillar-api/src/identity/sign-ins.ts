@@ -1,15 +1,22 @@
 // Sign-ins are short-lived API tokens. Each is registered with crypto-kms before it is stored.
 import { randomBytes } from 'node:crypto';
-import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
-import { readerRights, type SeenClaims, type SignInCheck, type SignInProof } from '@colonnade/identity';
+import { getReaderRights, type LoggedClaims, type SignInCheck, type SignInProof } from '@colonnade/identity';
 import type { DateGuard } from '@colonnade/service-kit/date-guard';
-import { ended, grantKeyHex, isLive, isSignIn, newToken, type TokenDraft } from '../auth/api-token.ts';
+import {
+  deriveGrantKeyHex,
+  expireToken,
+  generateToken,
+  isSignIn,
+  isTokenLive,
+  type TokenDraft,
+} from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
 
-export type SignInParts = { estate: Estate; kms: Kms };
+export type SignInDeps = { estate: Estate; kms: Kms };
 type NewSignIn = { token: string; record: TokenDraft };
 
 /** The maximum number of expired token records that one write removes. */
@@ -23,11 +30,11 @@ const randomId = () => randomBytes(16).toString('hex');
  * @throws ColonnadeError if the check or crypto-kms fails
  */
 export async function signIn(
-  { estate, kms, checkSignIn }: SignInParts & { checkSignIn: SignInCheck },
+  { estate, kms, checkSignIn }: SignInDeps & { checkSignIn: SignInCheck },
   proof: SignInProof,
   rule: string | null,
-  call: Call,
-  seenClaims?: SeenClaims,
+  call: CallContext,
+  seenClaims?: LoggedClaims,
 ): Promise<NewSignIn> {
   const createdAtMs = Date.now();
   const {
@@ -35,8 +42,8 @@ export async function signIn(
     usedUserInfo,
     ...signedIn
   } = await checkSignIn(proof, rule, createdAtMs, seenClaims);
-  const newSignIn = newToken(tokenId, { ...signedIn, createdAtMs });
-  const key = { token_id: tokenId, grant_key_hex: grantKeyHex(newSignIn.token) };
+  const newSignIn = generateToken(tokenId, { ...signedIn, createdAtMs });
+  const key = { token_id: tokenId, grant_key_hex: deriveGrantKeyHex(newSignIn.token) };
   // An older crypto-kms refuses the access token, so send it only if the sign-in would fail without it.
   const access = usedUserInfo && { access_token: proof.accessToken };
   await kms.signIn({ proof: proof.token, rule, ...key, ...access }, call).catch((cause: unknown) => {
@@ -53,12 +60,12 @@ export async function signIn(
  * @throws ColonnadeError `conflict` if the caller has no API token | `rate_limited` | any crypto-kms error
  */
 export async function tradeToken(
-  { estate, kms }: SignInParts,
+  { estate, kms }: SignInDeps,
   principal: Principal,
-  call: Call,
+  call: CallContext,
 ): Promise<NewSignIn> {
   const createdAtMs = Date.now();
-  const liveTokens = (await estate.store.listTokens()).filter((token) => isLive(token, createdAtMs));
+  const liveTokens = (await estate.store.listTokens()).filter((token) => isTokenLive(token, createdAtMs));
   const parent = liveTokens.find(({ id }) => id === principal.tokenId);
   if (parent === undefined)
     throw new ColonnadeError('conflict', 'only an API token can be traded for a sign-in');
@@ -68,7 +75,7 @@ export async function tradeToken(
       'rate_limited',
       `this token already has ${LIMITS.signInsPerName} sign-ins: sign out of one first`,
     );
-  const newSignIn = newToken(randomId(), {
+  const newSignIn = generateToken(randomId(), {
     sub: parent.sub,
     parentId: parent.id,
     roles: [],
@@ -79,10 +86,10 @@ export async function tradeToken(
       createdAtMs + LIMITS.tradedSignInMs,
     ),
   });
-  if (readerRights(parent).length > 0)
+  if (getReaderRights(parent).length > 0)
     await kms.tradeToken(
       principal,
-      { token_id: newSignIn.record.id, grant_key_hex: grantKeyHex(newSignIn.token) },
+      { token_id: newSignIn.record.id, grant_key_hex: deriveGrantKeyHex(newSignIn.token) },
       call,
     );
   return await saveSignIn(estate, newSignIn);
@@ -104,14 +111,14 @@ async function saveSignIn(estate: Estate, newSignIn: NewSignIn): Promise<NewSign
  * @throws ColonnadeError if the store or crypto-kms fails
  */
 export async function endSignIns(
-  { estate, kms }: SignInParts,
+  { estate, kms }: SignInDeps,
   principal: Principal,
   signIns: readonly ApiTokenRecord[],
-  call: Call,
+  call: CallContext,
 ): Promise<void> {
   if (signIns.length === 0) return;
   const mutations = signIns.map(
-    (token) => ({ kind: 'token.put', expect: undefined, record: ended(token) }) as const,
+    (token) => ({ kind: 'token.put', expect: undefined, record: expireToken(token) }) as const,
   );
   await estate.write({ by: principal.sub, mutations, events: [] });
   await forgetSignIns(kms, principal, signIns, call);
@@ -125,7 +132,7 @@ export async function forgetSignIns(
   kms: Kms,
   principal: Principal,
   signIns: readonly ApiTokenRecord[],
-  call: Call,
+  call: CallContext,
 ): Promise<void> {
   // A bearer token from OIDC_ISSUER cannot sign grants.
   if (principal.tokenId === undefined) return;
@@ -133,7 +140,7 @@ export async function forgetSignIns(
   await Promise.all(others.map(({ id }) => kms.deleteReader(principal, id, call)));
   // The caller's own sign-in comes last, because it signs the grants.
   const ownSignIn = signIns.find(({ id }) => id === principal.signIn?.id);
-  const rights = readerRights({ roles: principal.roles, scopedRoles: [] });
+  const rights = getReaderRights({ roles: principal.roles, scopedRoles: [] });
   if (ownSignIn !== undefined && (ownSignIn.identity !== undefined || rights.length > 0))
     await kms.deleteReader(principal, ownSignIn.id, call);
 }
@@ -145,14 +152,14 @@ export async function sweepSignIns(
 ): Promise<'more' | undefined> {
   const atMs = dateGuard.trustedNowMs();
   if (atMs === undefined) return undefined;
-  const mutations = deletionsOfExpired((await store.listTokens()).filter(isSignIn), atMs);
+  const mutations = buildExpiredTokenDeletions((await store.listTokens()).filter(isSignIn), atMs);
   if (mutations.length === 0) return undefined;
   await store.write({ by: 'pillar-api', mutations, events: [], atMs });
   return mutations.length === SWEEP_BATCH_SIZE ? 'more' : undefined;
 }
 
 /** Builds the deletions for the expired tokens in a list, up to the limit for one write. */
-export function deletionsOfExpired(tokens: readonly ApiTokenRecord[], nowMs: number) {
-  const expired = tokens.filter((token) => !isLive(token, nowMs)).slice(0, SWEEP_BATCH_SIZE);
+export function buildExpiredTokenDeletions(tokens: readonly ApiTokenRecord[], nowMs: number) {
+  const expired = tokens.filter((token) => !isTokenLive(token, nowMs)).slice(0, SWEEP_BATCH_SIZE);
   return expired.map(({ id, tick }) => ({ kind: 'token.delete', id, expect: tick }) as const);
 }

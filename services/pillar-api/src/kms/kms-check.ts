@@ -1,27 +1,30 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  formatQuantity,
+  getSealedPart,
   type kmsCheck,
   LIMITS,
   type OpenContext,
   type PillarContext,
-  quantity,
-  sealedPart,
 } from '@colonnade/contracts';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 
 /** Leaves room for the envelope around a batch's items. */
 const CHUNK_BYTES = LIMITS.kmsBatchBytes - 256 * 1024;
 
 /** An encrypted value and the context in which it must decrypt. */
-export type Sealed = { context: PillarContext; value: Value };
+export type SealedValue = { context: PillarContext; value: Value };
 
 type KmsChecker = {
-  check(message: z.output<typeof kmsCheck.request>, call: Call): Promise<z.output<typeof kmsCheck.response>>;
+  check(
+    message: z.output<typeof kmsCheck.request>,
+    call: CallContext,
+  ): Promise<z.output<typeof kmsCheck.response>>;
 };
 
-export function toWire(context: PillarContext): OpenContext {
+export function toWireContext(context: PillarContext): OpenContext {
   const { tgtType, tgtId, pillarenv, name } = context;
   return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
 }
@@ -33,18 +36,18 @@ export function toWire(context: PillarContext): OpenContext {
  */
 export async function findUndecryptable(
   kms: KmsChecker,
-  values: readonly Sealed[],
-  call: Call,
+  values: readonly SealedValue[],
+  call: CallContext,
 ): Promise<ReadonlySet<number>> {
   const failedIndexes = new Set<number>();
   let index = 0;
-  for (const chunk of chunksOf(values)) {
+  for (const chunk of splitIntoChunks(values)) {
     const items = chunk.map(({ context, value }) => ({
-      context: toWire(context),
-      enc: sealedPart(value),
+      context: toWireContext(context),
+      enc: getSealedPart(value),
     }));
     const reply = await kms.check({ items }, call);
-    checkCount(reply.items, chunk);
+    assertItemCount(reply.items, chunk);
     for (const item of reply.items) {
       if (!item.ok && item.error.code === 'key_not_configured')
         throw new ColonnadeError(item.error.code, item.error.message);
@@ -62,29 +65,29 @@ export async function findUndecryptable(
  */
 export async function requireDecryptable(
   kms: KmsChecker,
-  sealed: readonly Sealed[],
-  call: Call,
+  sealed: readonly SealedValue[],
+  call: CallContext,
 ): Promise<void> {
   const failedIndexes = await findUndecryptable(kms, sealed, call);
   if (failedIndexes.size === 0) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms encrypted ${failedIndexes.size} of ${quantity(sealed.length, 'value')} that it cannot decrypt again; nothing is stored`,
+    `crypto-kms encrypted ${failedIndexes.size} of ${formatQuantity(sealed.length, 'value')} that it cannot decrypt again; nothing is stored`,
   );
 }
 
 /** @throws ColonnadeError `internal` */
-export function checkCount(replyItems: readonly unknown[], requestItems: readonly unknown[]): void {
+export function assertItemCount(replyItems: readonly unknown[], requestItems: readonly unknown[]): void {
   if (replyItems.length === requestItems.length) return;
   throw new ColonnadeError('internal', 'crypto-kms returned the wrong number of items');
 }
 
 /** Splits items into chunks that each fit in one message. */
-export function* chunksOf<T extends { value: Value }>(items: readonly T[]): Generator<T[]> {
+export function* splitIntoChunks<T extends { value: Value }>(items: readonly T[]): Generator<T[]> {
   let chunk: T[] = [];
   let bytes = 0;
   for (const item of items) {
-    const size = canonicalBytes(item.value).length;
+    const size = toCanonicalBytes(item.value).length;
     if (chunk.length > 0 && (bytes + size > CHUNK_BYTES || chunk.length === LIMITS.kmsBatchItems)) {
       yield chunk;
       [chunk, bytes] = [[], 0];

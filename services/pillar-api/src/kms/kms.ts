@@ -1,21 +1,23 @@
 import { type Bus, isOverMaxPayload } from '@colonnade/bus';
 import {
-  type Call,
+  attachKeyOrder,
+  type CallContext,
   ColonnadeError,
-  carryOrder,
-  carryOutline,
+  copyKeyOrder,
+  copyOutline,
   type Endpoint,
   type ErrorCode,
   encodeTree,
   type FieldsChange,
   type GrantedEndpoint,
-  keepOrder,
+  getSealedPart,
   kmsCheck,
   kmsCreateAuthority,
+  kmsCreateEnrollment,
   kmsDeleteReader,
   kmsDeliverTask,
   kmsDestroyKey,
-  kmsEnrol,
+  kmsEnroll,
   kmsFields,
   kmsHasBootstrap,
   kmsIssueMaster,
@@ -24,7 +26,6 @@ import {
   kmsListAuthorities,
   kmsListKeys,
   kmsMac,
-  kmsMakeEnrolment,
   kmsOpenForApi,
   kmsOpenForWorkload,
   kmsPermitDelivery,
@@ -44,22 +45,21 @@ import {
   kmsUseHostKey,
   kmsVerifyForApi,
   type PillarContext,
-  restoreOrder,
-  sealedPart,
-  type Ungranted,
+  type RequestWithoutGrant,
+  restoreKeyOrder,
   zEnc,
 } from '@colonnade/contracts';
 import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
-import { checkCount, requireDecryptable, toWire } from './kms-check.ts';
+import { assertItemCount, requireDecryptable, toWireContext } from './kms-check.ts';
 
 /** A caller that can sign grants with its own API token. */
 type Granter = Pick<Principal, 'granted'>;
 
 /** An encrypted value that is moving to another context. */
 export type Relocation = { from: PillarContext; to: PillarContext; value: Value };
-export type PlacedChange = Omit<FieldsChange, 'context'> & { context: PillarContext };
+export type PillarFieldsChange = Omit<FieldsChange, 'context'> & { context: PillarContext };
 type ResealResult = { ok: true; result: Value } | { ok: false; error: { code: ErrorCode; message: string } };
 
 /** pillar-api's client for crypto-kms. A call that times out fails with `kms_unavailable`. */
@@ -69,7 +69,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
   async function send<Req extends z.ZodType, Res extends z.ZodType>(
     endpoint: Endpoint<Req, Res>,
     message: z.output<Req>,
-    call: Call,
+    call: CallContext,
   ): Promise<z.output<Res>> {
     try {
       return await bus.request(endpoint, message, call);
@@ -81,18 +81,19 @@ export function createKms(bus: Pick<Bus, 'request'>) {
   async function sendWithGrant<Req extends z.ZodType, Res extends z.ZodType>(
     granter: Granter,
     endpoint: GrantedEndpoint<Req, Res>,
-    message: Ungranted<Req>,
-    call: Call,
+    message: RequestWithoutGrant<Req>,
+    call: CallContext,
   ): Promise<z.output<Res>> {
     return send(endpoint, (await granter.granted(endpoint, message)) as z.output<Req>, call);
   }
-  const check = (message: z.output<typeof kmsCheck.request>, call: Call) => send(kmsCheck, message, call);
+  const check = (message: z.output<typeof kmsCheck.request>, call: CallContext) =>
+    send(kmsCheck, message, call);
   return {
     /**
      * @returns the encrypted value, verified to be decryptable
      * @throws ColonnadeError if the value cannot be encrypted or decrypted again
      */
-    async seal(context: PillarContext, value: Value, call: Call): Promise<Value> {
+    async seal(context: PillarContext, value: Value, call: CallContext): Promise<Value> {
       const [sealed] = await this.sealAll([{ context, value }], call);
       return sealed as Value;
     },
@@ -100,29 +101,32 @@ export function createKms(bus: Pick<Bus, 'request'>) {
      * Returns the encrypted values in the order given.
      * @throws the errors of `seal`, if any value fails
      */
-    async sealAll(values: readonly { context: PillarContext; value: Value }[], call: Call): Promise<Value[]> {
-      const requestItems = values.map(({ context, value }) => ({ context: toWire(context), value }));
+    async sealAll(
+      values: readonly { context: PillarContext; value: Value }[],
+      call: CallContext,
+    ): Promise<Value[]> {
+      const requestItems = values.map(({ context, value }) => ({ context: toWireContext(context), value }));
       const { items } = await send(kmsSeal, { items: requestItems }, call);
-      checkCount(items, values);
+      assertItemCount(items, values);
       const sealed = items.map((item, i) => {
         if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
         return { context: values[i]?.context as PillarContext, value: encodeTree(zEnc, item.result) };
       });
       await requireDecryptable({ check }, sealed, call);
-      return sealed.map(({ value }, i) => keepOrder(value, values[i]?.value ?? null));
+      return sealed.map(({ value }, i) => attachKeyOrder(value, values[i]?.value ?? null));
     },
-    async open(granter: Granter, context: PillarContext, stored: Value, call: Call): Promise<Value> {
-      const request = { context: toWire(context), enc: sealedPart(stored) };
-      return restoreOrder((await sendWithGrant(granter, kmsOpenForApi, request, call)).value, stored);
+    async open(granter: Granter, context: PillarContext, stored: Value, call: CallContext): Promise<Value> {
+      const request = { context: toWireContext(context), enc: getSealedPart(stored) };
+      return restoreKeyOrder((await sendWithGrant(granter, kmsOpenForApi, request, call)).value, stored);
     },
     /** Decrypts selected secret fields of a structured value, and returns them by ID. */
     async openFields(
       granter: Granter,
       pillar: PillarContext & { value: Value },
       ids: readonly string[],
-      call: Call,
+      call: CallContext,
     ) {
-      const request = { context: toWire(pillar), enc: sealedPart(pillar.value), fields: [...ids] };
+      const request = { context: toWireContext(pillar), enc: getSealedPart(pillar.value), fields: [...ids] };
       return (await sendWithGrant(granter, kmsOpenForApi, request, call)).value as ValueObject;
     },
     /**
@@ -131,8 +135,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
      * @throws the errors of `seal`, if any change fails
      */
     async changeFields(
-      changes: readonly PlacedChange[],
-      call: Call,
+      changes: readonly PillarFieldsChange[],
+      call: CallContext,
     ): Promise<{ enc: Value; made: Value[] }[]> {
       return (await this.tryChangeFields(changes, call)).map((result) => {
         if (result instanceof ColonnadeError) throw result;
@@ -140,10 +144,10 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       });
     },
     /** Like `changeFields`, but returns an error for each failed change instead of throwing. */
-    async tryChangeFields(changes: readonly PlacedChange[], call: Call) {
-      const requestItems = changes.map((change) => ({ ...change, context: toWire(change.context) }));
+    async tryChangeFields(changes: readonly PillarFieldsChange[], call: CallContext) {
+      const requestItems = changes.map((change) => ({ ...change, context: toWireContext(change.context) }));
       const { items } = await send(kmsFields, { items: requestItems }, call);
-      checkCount(items, changes);
+      assertItemCount(items, changes);
       const results = items.map((item) =>
         item.ok
           ? { enc: encodeTree(zEnc, item.result.enc), made: item.result.made }
@@ -157,24 +161,29 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       await requireDecryptable({ check }, sealed, call);
       return results;
     },
-    async verify(granter: Granter, context: PillarContext, enc: Value, call: Call): Promise<void> {
-      await sendWithGrant(granter, kmsVerifyForApi, { context: toWire(context), enc: sealedPart(enc) }, call);
+    async verify(granter: Granter, context: PillarContext, enc: Value, call: CallContext): Promise<void> {
+      await sendWithGrant(
+        granter,
+        kmsVerifyForApi,
+        { context: toWireContext(context), enc: getSealedPart(enc) },
+        call,
+      );
     },
     /** Re-encrypts values for their new contexts, and returns a separate result or error for each. */
-    async reseal(granter: Granter, moves: readonly Relocation[], call: Call): Promise<ResealResult[]> {
+    async reseal(granter: Granter, moves: readonly Relocation[], call: CallContext): Promise<ResealResult[]> {
       const requestItems = moves.map(({ from, to, value }) => ({
-        from: toWire(from),
-        to: toWire(to),
-        enc: sealedPart(value),
+        from: toWireContext(from),
+        to: toWireContext(to),
+        enc: getSealedPart(value),
       }));
       const { items } = await sendWithGrant(granter, kmsReseal, { items: requestItems }, call);
-      checkCount(items, moves);
+      assertItemCount(items, moves);
       const results = items.map((item, i) => {
         if (!item.ok) return item;
         const before = moves[i]?.value ?? null;
         return {
           ok: true as const,
-          result: carryOutline(carryOrder(encodeTree(zEnc, item.result), before), before),
+          result: copyOutline(copyKeyOrder(encodeTree(zEnc, item.result), before), before),
         };
       });
       const sealed = results.flatMap((item, i) =>
@@ -184,61 +193,95 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       return results;
     },
     check,
-    types: (message: z.output<typeof kmsTypes.request>, call: Call) => send(kmsTypes, message, call),
-    async mac(sha256Hex: string, call: Call): Promise<string> {
+    types: (message: z.output<typeof kmsTypes.request>, call: CallContext) => send(kmsTypes, message, call),
+    async mac(sha256Hex: string, call: CallContext): Promise<string> {
       return (await send(kmsMac, { sha256_hex: sha256Hex }, call)).mac_hex;
     },
-    putReader: (granter: Granter, reader: Ungranted<typeof kmsPutReader.request>, call: Call) =>
-      sendWithGrant(granter, kmsPutReader, reader, call),
-    hasBootstrap: async (tokenId: string, call: Call) =>
+    putReader: (
+      granter: Granter,
+      reader: RequestWithoutGrant<typeof kmsPutReader.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsPutReader, reader, call),
+    hasBootstrap: async (tokenId: string, call: CallContext) =>
       (await send(kmsHasBootstrap, { token_id: tokenId }, call)).registered,
-    deleteReader: (granter: Granter, tokenId: string, call: Call) =>
+    deleteReader: (granter: Granter, tokenId: string, call: CallContext) =>
       sendWithGrant(granter, kmsDeleteReader, { token_id: tokenId }, call),
-    signIn: (message: z.output<typeof kmsSignIn.request>, call: Call) => send(kmsSignIn, message, call),
-    tradeToken: (granter: Granter, request: Ungranted<typeof kmsTradeToken.request>, call: Call) =>
-      sendWithGrant(granter, kmsTradeToken, request, call),
-    issueMaster: (granter: Granter, request: Ungranted<typeof kmsIssueMaster.request>, call: Call) =>
-      sendWithGrant(granter, kmsIssueMaster, request, call),
-    revokeIdentity: (granter: Granter, jti: string, call: Call) =>
+    signIn: (message: z.output<typeof kmsSignIn.request>, call: CallContext) =>
+      send(kmsSignIn, message, call),
+    tradeToken: (
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsTradeToken.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsTradeToken, request, call),
+    issueMaster: (
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsIssueMaster.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsIssueMaster, request, call),
+    revokeIdentity: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti }, call),
-    revokeUnlessEnrolled: (granter: Granter, jti: string, call: Call) =>
+    revokeUnlessEnrolled: (granter: Granter, jti: string, call: CallContext) =>
       sendWithGrant(granter, kmsRevokeIdentity, { jti, unless_enrolled: true }, call),
-    issueTask: (granter: Granter, request: Ungranted<typeof kmsIssueTask.request>, call: Call) =>
-      sendWithGrant(granter, kmsIssueTask, request, call),
-    permitDelivery: (granter: Granter, request: Ungranted<typeof kmsPermitDelivery.request>, call: Call) =>
-      sendWithGrant(granter, kmsPermitDelivery, request, call),
-    deliverTask: (message: z.output<typeof kmsDeliverTask.request>, call: Call) =>
+    issueTask: (
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsIssueTask.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsIssueTask, request, call),
+    permitDelivery: (
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsPermitDelivery.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsPermitDelivery, request, call),
+    deliverTask: (message: z.output<typeof kmsDeliverTask.request>, call: CallContext) =>
       send(kmsDeliverTask, message, call),
-    renewWorkload: (message: z.output<typeof kmsRenewWorkload.request>, call: Call) =>
+    renewWorkload: (message: z.output<typeof kmsRenewWorkload.request>, call: CallContext) =>
       send(kmsRenewWorkload, message, call),
-    makeEnrolment: (granter: Granter, request: Ungranted<typeof kmsMakeEnrolment.request>, call: Call) =>
-      sendWithGrant(granter, kmsMakeEnrolment, request, call),
-    enrol: (message: z.output<typeof kmsEnrol.request>, call: Call) => send(kmsEnrol, message, call),
-    useHostKey: (key: string, call: Call) => send(kmsUseHostKey, { key }, call),
-    openForWorkload: (message: z.output<typeof kmsOpenForWorkload.request>, call: Call) =>
+    makeEnrolment: (
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsCreateEnrollment.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsCreateEnrollment, request, call),
+    enrol: (message: z.output<typeof kmsEnroll.request>, call: CallContext) => send(kmsEnroll, message, call),
+    useHostKey: (key: string, call: CallContext) => send(kmsUseHostKey, { key }, call),
+    openForWorkload: (message: z.output<typeof kmsOpenForWorkload.request>, call: CallContext) =>
       send(kmsOpenForWorkload, message, call),
-    async listKeys(call: Call) {
+    async listKeys(call: CallContext) {
       return (await send(kmsListKeys, {}, call)).keys;
     },
-    async rotateKey(granter: Granter, name: string, call: Call) {
+    async rotateKey(granter: Granter, name: string, call: CallContext) {
       return (await sendWithGrant(granter, kmsRotateKey, { name }, call)).version;
     },
-    rewrap: (message: z.output<typeof kmsRewrap.request>, call: Call) => send(kmsRewrap, message, call),
+    rewrap: (message: z.output<typeof kmsRewrap.request>, call: CallContext) =>
+      send(kmsRewrap, message, call),
     /** @param message must include its grant, which the caller signs earlier */
-    setMinVersion: (message: z.output<typeof kmsSetMinVersion.request>, call: Call) =>
+    setMinVersion: (message: z.output<typeof kmsSetMinVersion.request>, call: CallContext) =>
       send(kmsSetMinVersion, message, call),
-    async destroyKey(granter: Granter, request: Ungranted<typeof kmsDestroyKey.request>, call: Call) {
+    async destroyKey(
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsDestroyKey.request>,
+      call: CallContext,
+    ) {
       return (await sendWithGrant(granter, kmsDestroyKey, request, call)).version;
     },
-    async undestroyKey(granter: Granter, request: Ungranted<typeof kmsUndestroyKey.request>, call: Call) {
+    async undestroyKey(
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsUndestroyKey.request>,
+      call: CallContext,
+    ) {
       return (await sendWithGrant(granter, kmsUndestroyKey, request, call)).version;
     },
-    listAuthorities: async (call: Call) => (await send(kmsListAuthorities, {}, call)).authorities,
-    createAuthority: (granter: Granter, request: Ungranted<typeof kmsCreateAuthority.request>, call: Call) =>
-      sendWithGrant(granter, kmsCreateAuthority, request, call),
-    rotateAuthority: (granter: Granter, request: Ungranted<typeof kmsRotateAuthority.request>, call: Call) =>
-      sendWithGrant(granter, kmsRotateAuthority, request, call),
-    jwks: (call: Call) => send(kmsJwks, {}, call),
+    listAuthorities: async (call: CallContext) => (await send(kmsListAuthorities, {}, call)).authorities,
+    createAuthority: (
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsCreateAuthority.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsCreateAuthority, request, call),
+    rotateAuthority: (
+      granter: Granter,
+      request: RequestWithoutGrant<typeof kmsRotateAuthority.request>,
+      call: CallContext,
+    ) => sendWithGrant(granter, kmsRotateAuthority, request, call),
+    jwks: (call: CallContext) => send(kmsJwks, {}, call),
   };
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   collectionTarget,
-  MERGE_OPTIONS,
+  MERGE_OPTIONS_PILLAR,
   minionTarget,
   type ResolvedTarget,
   rootTarget,
@@ -10,7 +10,7 @@ import {
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { createMinionCounter, measureImpact } from './counts.ts';
+import { createMinionCounter, measurePillarImpact } from './counts.ts';
 
 const WEB = collectionTarget('web', 'ann');
 const PUT_MASTER: Mutation = {
@@ -50,15 +50,18 @@ test('a later scope overrides a pillar unless it is merged, and a policy definit
       createPillar(rootTarget, name),
       createPillar(WEB, name),
     ]),
-    createPillar(rootTarget, MERGE_OPTIONS, { nginx: 'deep', 'directive/ntp': 'deep' }),
-    createPillar(minionTarget('web-2', 'm1'), MERGE_OPTIONS, { nginx: 'whole', '*': { default: 'deep' } }),
+    createPillar(rootTarget, MERGE_OPTIONS_PILLAR, { nginx: 'deep', 'directive/ntp': 'deep' }),
+    createPillar(minionTarget('web-2', 'm1'), MERGE_OPTIONS_PILLAR, {
+      nginx: 'whole',
+      '*': { default: 'deep' },
+    }),
   ];
   await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
 
   const countOverridden = async (name: string) => {
     const pillar = await store.getPillar(`root-${name}`);
     assert.ok(pillar !== undefined);
-    const { overrides } = await measureImpact(store, pillar);
+    const { overrides } = await measurePillarImpact(store, pillar);
     return overrides.map(({ minion_id }) => minion_id);
   };
   assert.deepEqual(await countOverridden('motd'), ['web-1']);

@@ -1,13 +1,19 @@
 import { setImmediate } from 'node:timers/promises';
-import { DEFAULT_MERGE_KEY, LIMITS, MERGE_OPTIONS, minionEnv, readMergeOptions } from '@colonnade/contracts';
+import {
+  DEFAULT_MERGE_KEY,
+  LIMITS,
+  MERGE_OPTIONS_PILLAR,
+  minionEnv,
+  readMergeOptions,
+} from '@colonnade/contracts';
 import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
-import { AUTO_ENV, type CollectionTree, resolveScopes, strategyOf } from '@colonnade/merge';
-import { entriesOf, isMapping, objectOf } from '@colonnade/value';
+import { AUTO_ENV, type CollectionTree, resolveMergeStrategy, resolveScopes } from '@colonnade/merge';
+import { isMapping, orderedEntries, toOrderedObject } from '@colonnade/value';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import type { Filled } from '../http/pages.ts';
-import { readerOfReach } from './reach.ts';
+import type { RowPage } from '../http/pages.ts';
+import { createReachReader } from './reach.ts';
 
 type Counts = Awaited<ReturnType<typeof countMinions>>;
 type CountsSnapshot<T> = { clock: Clock; counts: T };
@@ -50,7 +56,7 @@ async function countMinions(store: Estate['store']) {
   const masters = new Map((await store.listMasters()).map(({ id }) => [id, 0]));
   const collections = new Map(allCollections.map(({ id }) => [id, 0]));
   let minions = 0;
-  await visitAll(
+  await forEachRow(
     (page) => store.listMinions({}, page),
     (minion) => {
       minions += 1;
@@ -64,28 +70,28 @@ async function countMinions(store: Estate['store']) {
 }
 
 /** Counts the minions that a pillar reaches, and how many of them get an override that replaces it entirely. */
-export async function measureImpact(store: Estate['store'], pillar: PillarRecord) {
+export async function measurePillarImpact(store: Estate['store'], pillar: PillarRecord) {
   const requestedEnv = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const listScopes = createScopeFinder(requestedEnv, indexCollections(await store.listCollections()).tree);
   const competingScopes = await readByScope(store, pillar.name, () => true);
   // Keep only the entries that matter, because every minion may have options of its own.
-  const options = await readByScope(store, MERGE_OPTIONS, ({ value }) =>
-    objectOf(
+  const options = await readByScope(store, MERGE_OPTIONS_PILLAR, ({ value }) =>
+    toOrderedObject(
       isMapping(value)
-        ? entriesOf(value).filter(([key]) => key === pillar.name || key === DEFAULT_MERGE_KEY)
+        ? orderedEntries(value).filter(([key]) => key === pillar.name || key === DEFAULT_MERGE_KEY)
         : [],
     ),
   );
   const overrides: { master: string; minion_id: string; pillarenv: string }[] = [];
   const impact = { reached: 0, overridden: 0, overrides };
-  await visitAll(await readerOfReach(store, pillar), ({ minion }) => {
+  await forEachRow(await createReachReader(store, pillar), ({ minion }) => {
     impact.reached += 1;
     const scopes = listScopes(minion);
     const ownIndex = scopes.indexOf(pillar.pillarenv);
     const pillarenv = scopes.slice(ownIndex + 1).findLast((scope) => competingScopes.has(scope));
     if (ownIndex === -1 || pillarenv === undefined) return;
     const mergeOption = readMergeOptions(scopes.flatMap((scope) => options.get(scope) ?? []))(pillar.name);
-    if (strategyOf(pillar.name, mergeOption) !== 'whole') return;
+    if (resolveMergeStrategy(pillar.name, mergeOption) !== 'whole') return;
     impact.overridden += 1;
     if (overrides.length < LIMITS.pageRows)
       overrides.push({ master: minion.master, minion_id: minion.id, pillarenv });
@@ -96,7 +102,7 @@ export async function measureImpact(store: Estate['store'], pillar: PillarRecord
 /** Maps each scope that has a pillar with this name to the result of `pick`. */
 async function readByScope<T>(store: Estate['store'], name: string, pick: (pillar: PillarRecord) => T) {
   const byScope = new Map<string, T>();
-  await visitAll(
+  await forEachRow(
     (page) => store.listPillars({ tgtTypes: ['root', 'collection', 'minion'], name }, page),
     (pillar) => byScope.set(pillar.pillarenv, pick(pillar)),
   );
@@ -122,8 +128,8 @@ function createScopeFinder(pillarenv: string, tree: CollectionTree): (minion: Mi
 }
 
 /** Yields between pages so that other requests are not starved. */
-export async function visitAll<T>(
-  read: (page: { after: string | undefined; limit: number }) => Promise<Filled<T, string>>,
+export async function forEachRow<T>(
+  read: (page: { after: string | undefined; limit: number }) => Promise<RowPage<T, string>>,
   visit: (row: T) => void,
 ): Promise<void> {
   let after: string | undefined;

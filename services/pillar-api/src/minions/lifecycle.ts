@@ -1,6 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   clipText,
   decodeTree,
@@ -11,28 +11,28 @@ import {
 } from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
-import { minionPath } from '../estate/estate-events.ts';
+import { getMinionPath } from '../estate/estate-events.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 
 /** The extra steps involved in registering and deleting a minion. */
-export type Lifecycle = {
+export type MinionLifecycle = {
   /** Returns the facts from the minion's inventory, if it has one. */
   factsOf(master: string, id: string): Promise<InventoryFacts | undefined>;
   /**
    * Runs the `node-pre-deletion` hooks. If this throws, nothing is deleted.
    * @throws ColonnadeError `conflict` naming the hook that refused | `unavailable` if hook-runner does not respond
    */
-  beforeDeletion(minion: MinionRecord, author: string, call: Call): Promise<void>;
+  beforeDeletion(minion: MinionRecord, author: string, call: CallContext): Promise<void>;
 };
 
 export const DELETION_HOOKS = ['required', 'off'] as const;
 
-export function createLifecycle(
+export function createMinionLifecycle(
   store: Pick<Estate['store'], 'getInventory'>,
   bus: Pick<Bus, 'request'>,
   hooks: (typeof DELETION_HOOKS)[number],
-): Lifecycle {
-  const readFacts: Lifecycle['factsOf'] = async (master, id) => {
+): MinionLifecycle {
+  const readFacts: MinionLifecycle['factsOf'] = async (master, id) => {
     const inventory = await store.getInventory(master, id);
     return inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
   };
@@ -44,7 +44,7 @@ export function createLifecycle(
       const request = {
         event: 'node-pre-deletion',
         run: `${master}/${id}@${tick}`,
-        subject: minionPath(minion),
+        subject: getMinionPath(minion),
         by: author,
         parameters: buildHookParameters(minion, await readFacts(master, id)),
       } as const;

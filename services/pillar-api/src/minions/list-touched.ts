@@ -1,19 +1,19 @@
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
+  type AffectedMinionInfo,
+  type AffectedTarget,
   decodeTree,
-  estateListTouched,
-  type Touched,
-  type TouchedMinion,
+  estateListAffected,
   zInventoryFacts,
 } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord } from '@colonnade/estate-store';
-import { withAllBelow } from './reach.ts';
+import { includeDescendants } from './reach.ts';
 
 type Store = Pick<EstateStore, 'getMinion' | 'listMinions' | 'listCollections' | 'getInventory'>;
 
 /** The bus endpoint that tells hook-runner which minions a change affects, along with the facts to pass to hooks. */
 export function listTouchedRoute(store: Store): Route {
-  return route(estateListTouched, async ({ touched, after, limit }) => {
+  return createRoute(estateListAffected, async ({ touched, after, limit }) => {
     const { rows, next } = await readPage(store, touched, { after, limit });
     const minions = await Promise.all(rows.map((minion) => toTouchedMinion(store, minion)));
     return { minions, ...(next === undefined ? {} : { next }) };
@@ -22,7 +22,7 @@ export function listTouchedRoute(store: Store): Route {
 
 async function readPage(
   store: Store,
-  touched: Touched,
+  touched: AffectedTarget,
   page: { after: string | undefined; limit: number },
 ): Promise<{ rows: readonly MinionRecord[]; next: string | undefined }> {
   if (touched.kind === 'minion') {
@@ -30,11 +30,11 @@ async function readPage(
     return { rows: minion === undefined ? [] : [minion], next: undefined };
   }
   const filter =
-    touched.kind === 'all' ? {} : { collections: [...(await withAllBelow(store, [touched.id]))] };
+    touched.kind === 'all' ? {} : { collections: [...(await includeDescendants(store, [touched.id]))] };
   return await store.listMinions(filter, page);
 }
 
-async function toTouchedMinion(store: Store, { master, id }: MinionRecord): Promise<TouchedMinion> {
+async function toTouchedMinion(store: Store, { master, id }: MinionRecord): Promise<AffectedMinionInfo> {
   const inventory = await store.getInventory(master, id);
   const facts = inventory === undefined ? {} : decodeTree(zInventoryFacts, inventory.facts);
   return {

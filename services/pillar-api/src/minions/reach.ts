@@ -23,7 +23,7 @@ type ReachReader = (page: Page) => Promise<ReachPage>;
 /**
  * Pages through the minions that can receive a pillar under the current tree and memberships, ordered by master and ID.
  */
-export async function readerOfReach(store: Store, pillar: PillarRecord): Promise<ReachReader> {
+export async function createReachReader(store: Store, pillar: PillarRecord): Promise<ReachReader> {
   switch (pillar.tgtType) {
     case 'root':
       return await createRootReader(store, pillar.pillarenv);
@@ -71,29 +71,29 @@ async function createRootReader(store: Store, pillarenv: string): Promise<ReachR
 
 /** Pages through the named minions that exist, and the members of these collections and their descendants. */
 async function createTargetReader(store: Store, { minions, collections }: TaskTargets): Promise<ReachReader> {
-  const collectionIds = await withAllBelow(store, collections);
+  const collectionIds = await includeDescendants(store, collections);
   const { minions: minionsByKey } = await pickSnapshot(store, { minions });
   const explicitMinions = [...minionsByKey.values()].filter((minion) => minion !== undefined);
   return async (page) => {
     const members = await store.listMinions({ collections: [...collectionIds] }, page);
     const candidates = new Map(
       [...explicitMinions.filter(isAfter(page.after)), ...members.rows].map((minion) => [
-        keyOf(minion),
+        formatMinionKey(minion),
         minion,
       ]),
     );
-    const rows = [...candidates.values()].sort(byStoreOrder).slice(0, page.limit);
+    const rows = [...candidates.values()].sort(compareMinionKeys).slice(0, page.limit);
     const isLast = rows.length === candidates.size && members.next === undefined;
     const last = rows.at(-1);
     return {
       rows: rows.map((minion) => ({ minion, collection: findLastCollection(minion, collectionIds) })),
-      next: isLast || last === undefined ? undefined : keyOf(last),
+      next: isLast || last === undefined ? undefined : formatMinionKey(last),
     };
   };
 }
 
 /** Returns these collections and all their descendants. */
-export async function withAllBelow(
+export async function includeDescendants(
   store: Pick<Store, 'listCollections'>,
   ids: readonly string[],
 ): Promise<ReadonlySet<string>> {
@@ -111,17 +111,17 @@ function findLastCollection(
 export type MinionKey = Pick<MinionRecord, 'master' | 'id'>;
 
 /** The store's cursor for lists of minions. */
-export function keyOf({ master, id }: MinionKey): string {
+export function formatMinionKey({ master, id }: MinionKey): string {
   return `${master}/${id}`;
 }
 
 function isAfter(after: string | undefined): (minion: MinionRecord) => boolean {
   if (after === undefined) return () => true;
   const cursor = splitMinionKey(after);
-  return (minion) => byStoreOrder(minion, cursor) > 0;
+  return (minion) => compareMinionKeys(minion, cursor) > 0;
 }
 
 /** Both stores compare UTF-8 bytes, which is the order of code points. JavaScript's string order is different. */
-export function byStoreOrder(a: MinionKey, b: MinionKey): number {
+export function compareMinionKeys(a: MinionKey, b: MinionKey): number {
   return compareCodePoints(a.master, b.master) || compareCodePoints(a.id, b.id);
 }

@@ -1,10 +1,10 @@
 import type { Auditor } from '@colonnade/audit';
-import { type Route, route } from '@colonnade/bus';
+import { createRoute, type Route } from '@colonnade/bus';
 import {
   ColonnadeError,
   estateRegisterMinion,
+  formatQuantity,
   masterSubject,
-  quantity,
   toColonnadeError,
   WORKLOAD_AUDIENCE,
 } from '@colonnade/contracts';
@@ -17,11 +17,11 @@ import {
 } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Estate } from '../estate/estate.ts';
-import { actorNamed } from '../estate/pipeline-types.ts';
-import { PROBLEMS } from '../http/problem.ts';
-import type { Events } from '../telemetry.ts';
-import type { Lifecycle } from './lifecycle.ts';
-import { findRuled } from './membership/settle.ts';
+import { createNamedActor } from '../estate/pipeline-types.ts';
+import { HTTP_PROBLEMS } from '../http/problem.ts';
+import type { Telemetry } from '../telemetry.ts';
+import type { MinionLifecycle } from './lifecycle.ts';
+import { findRuleMemberships } from './membership/settle.ts';
 
 /** The author recorded for registrations that a merger requests. */
 export const REGISTRAR = 'pillar-merger';
@@ -30,9 +30,9 @@ export const REGISTRAR = 'pillar-merger';
 export function registerMinionRoute(deps: {
   estate: Estate;
   keys: KeySet;
-  lifecycle: Pick<Lifecycle, 'factsOf'>;
+  lifecycle: Pick<MinionLifecycle, 'factsOf'>;
   auditor: Auditor;
-  events: Events;
+  events: Telemetry;
   /** See the settings of the same names. */
   minionsPerMaster: number;
   minionsPerMinute: number;
@@ -42,41 +42,46 @@ export function registerMinionRoute(deps: {
   // Anyone with a master's token could make up any number of minions.
   const registrations = createRateLimiter({ perMinute, burst: perMinute });
   const checkMaster = createMasterCheck(estate.store, keys);
-  return route(estateRegisterMinion, async ({ token, master: masterId, minion_id: id, register = true }) => {
-    const master = await checkMaster(token, masterId);
-    if ((await estate.store.getMinion(masterId, id)) !== undefined) return {};
-    if (master.onUnknownMinion === 'refuse') {
-      throw new ColonnadeError('unknown_minion', 'the master refuses unregistered minions');
-    }
-    if (!register) {
-      const facts = await lifecycle.factsOf(masterId, id);
-      return { collections: [...(await findRuled(estate.store, { master: masterId, id, facts }))] };
-    }
-    if (!registrations.take(masterId).allowed) {
-      const reason = `the master is trying to register more than ${quantity(perMinute, 'new minion')} a minute`;
-      throw new ColonnadeError('rate_limited', reason);
-    }
-    const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };
-    // The first audit record must be stored before the change, and the final one before the response.
-    const span = auditor.begin(toAuditRequest(masterId, id));
-    await span.received();
-    try {
-      await estate.submit({
-        door: 'automatic',
-        actor: actorNamed(REGISTRAR),
-        mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster }],
-      });
-      events.minionRegistered({ master: masterId, minionId: id });
-    } catch (error) {
-      // `already_exists` just means that two requests for the same new minion raced.
-      if (!(error instanceof ColonnadeError && error.code === 'already_exists')) {
-        await span.complete(toAuditFailure(error));
-        throw error;
+  return createRoute(
+    estateRegisterMinion,
+    async ({ token, master: masterId, minion_id: id, register = true }) => {
+      const master = await checkMaster(token, masterId);
+      if ((await estate.store.getMinion(masterId, id)) !== undefined) return {};
+      if (master.onUnknownMinion === 'refuse') {
+        throw new ColonnadeError('unknown_minion', 'the master refuses unregistered minions');
       }
-    }
-    await span.complete({ code: 200, annotations: { 'colonnade/decision': 'allow' } });
-    return {};
-  });
+      if (!register) {
+        const facts = await lifecycle.factsOf(masterId, id);
+        return {
+          collections: [...(await findRuleMemberships(estate.store, { master: masterId, id, facts }))],
+        };
+      }
+      if (!registrations.take(masterId).allowed) {
+        const reason = `the master is trying to register more than ${formatQuantity(perMinute, 'new minion')} a minute`;
+        throw new ColonnadeError('rate_limited', reason);
+      }
+      const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };
+      // The first audit record must be stored before the change, and the final one before the response.
+      const span = auditor.begin(toAuditRequest(masterId, id));
+      await span.received();
+      try {
+        await estate.submit({
+          door: 'automatic',
+          actor: createNamedActor(REGISTRAR),
+          mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster }],
+        });
+        events.minionRegistered({ master: masterId, minionId: id });
+      } catch (error) {
+        // `already_exists` just means that two requests for the same new minion raced.
+        if (!(error instanceof ColonnadeError && error.code === 'already_exists')) {
+          await span.complete(toAuditFailure(error));
+          throw error;
+        }
+      }
+      await span.complete({ code: 200, annotations: { 'colonnade/decision': 'allow' } });
+      return {};
+    },
+  );
 }
 
 /** Describes the request for the audit log as if the token's master had called `PUT /masters/:master/minions/:id`. */
@@ -91,7 +96,7 @@ function toAuditRequest(master: string, id: string): Parameters<Auditor['begin']
 
 function toAuditFailure(error: unknown): { code: number; reason: string } {
   const { code } = toColonnadeError(error);
-  return { code: PROBLEMS[code].status, reason: code };
+  return { code: HTTP_PROBLEMS[code].status, reason: code };
 }
 
 /**

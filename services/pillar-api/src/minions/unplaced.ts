@@ -1,14 +1,14 @@
 // An export lists the members of some collections by name, because it could not prove a rule for their files. No new
 // minion joins those by itself, so somebody has to be told. An export with stops knows exactly who is affected, so
 // this file covers only the older ones.
-import { ColonnadeError, quantity, STOPS_MARKER } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity, STOPS_MARKER } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, splitMinionKey } from '@colonnade/estate-store';
-import { shareRun } from '@colonnade/service-kit';
-import { oncePerList } from '../estate/collection-index.ts';
+import { coalesceCalls } from '@colonnade/service-kit';
+import { memoizeByCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { visitAll } from './counts.ts';
-import { keyOf } from './reach.ts';
+import { forEachRow } from './counts.ts';
+import { formatMinionKey } from './reach.ts';
 import { REGISTRAR } from './register-minion.ts';
 
 type Store = Estate['store'];
@@ -18,11 +18,11 @@ type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections'>;
 const UNPROVED_SUFFIX = ' (not proved)';
 const UNPLACED_PHRASE = 'none of the collections that the export could not write rules for';
 
-export const findMastersWithStops = oncePerList((collections) =>
+export const findMastersWithStops = memoizeByCollections((collections) =>
   collections.flatMap(({ id }) => (id.endsWith(STOPS_MARKER) ? id.slice(0, -STOPS_MARKER.length) : [])),
 );
 
-const findMarked = oncePerList((collections) =>
+const findMarked = memoizeByCollections((collections) =>
   collections.filter(({ name, rule }) => name.endsWith(UNPROVED_SUFFIX) && !rule).map(({ id }) => id),
 );
 
@@ -70,28 +70,28 @@ export function watchUnplaced(estate: Pick<Estate, 'store'>): () => Promise<{ wa
     const { clock, changed } = await readChanges(store, previous?.clock);
     const keys = new Set(changed === 'all' ? [] : previous?.keys);
     const addIfUnplaced = (minion: MinionRecord | undefined) => {
-      if (minion?.registeredBy === REGISTRAR && isUnplaced(marked, minion)) keys.add(keyOf(minion));
+      if (minion?.registeredBy === REGISTRAR && isUnplaced(marked, minion)) keys.add(formatMinionKey(minion));
     };
     if (changed === 'all')
       for (const master of marked.masters)
-        await visitAll((page) => store.listMinions({ master }, page), addIfUnplaced);
+        await forEachRow((page) => store.listMinions({ master }, page), addIfUnplaced);
     else
       for (const key of changed.filter((changedKey) => changedKey.startsWith('minion:'))) {
         const minion = splitMinionKey(key.slice('minion:'.length));
-        keys.delete(keyOf(minion));
+        keys.delete(formatMinionKey(minion));
         addIfUnplaced(await store.getMinion(minion.master, minion.id));
       }
     last = { clock, marked: JSON.stringify(marked), keys };
     if (keys.size === 0) return {};
     const minionList = [...keys].sort().join(', ');
-    const subject = quantity(keys.size, 'new minion is', 'new minions are');
+    const subject = formatQuantity(keys.size, 'new minion is', 'new minions are');
     return {
       warnings: [
         `${subject} in ${UNPLACED_PHRASE}, and may lack pillars: ${minionList}. ${formatAdvice('MASTER', 'ID')}`,
       ],
     };
   };
-  return shareRun(() =>
+  return coalesceCalls(() =>
     check().catch((error: unknown) => {
       if (!(error instanceof ColonnadeError)) throw error;
       return { warnings: [`Could not check whether new minions lack collections: ${error.message}.`] };

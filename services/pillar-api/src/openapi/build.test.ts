@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS, schemaRef } from '@colonnade/contracts';
-import { schemaChecker } from '../../../../test/support/api-documents.ts';
+import { createSchemaChecker } from '../../../../test/support/api-documents.ts';
 import { buildOpenApi } from './build.ts';
 import { type ApiDocument, findSchema } from './places.ts';
 
 const document = buildOpenApi() as ApiDocument;
 const namedSchemas = new Map(Object.entries(document.components.schemas));
 const getSchema = (location: string) => findSchema(document, namedSchemas, location) ?? assert.fail(location);
-const check = schemaChecker(document);
+const check = createSchemaChecker(document);
 const assertValid = (name: string, value: unknown) => check(['components', 'schemas', name], value);
 
 test('reads, writes and lists of a record share its name', () => {

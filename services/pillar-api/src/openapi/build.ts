@@ -1,21 +1,21 @@
 import {
-  fieldText,
+  buildRuleJsonSchemas,
+  getFieldDescription,
   hasOutcome,
-  jsonSchemaOf,
   OPERATIONS,
   type Operation,
   PROBLEM_MEDIA_TYPE,
   requiresIfMatch,
-  ruleSchemas,
   schemaRef,
-  zProblem,
+  toJsonSchema,
+  zProblemDocument,
   zProposalView,
   zWriteOutcome,
 } from '@colonnade/contracts';
-import { eventSchemas, PUBLISH_HEADERS, PUBLISH_MODES, WEBHOOKS } from './events.ts';
-import { linksOf, operationIdOf } from './links.ts';
+import { buildEventSchemas, PUBLISH_HEADERS, PUBLISH_MODES, WEBHOOKS } from './events.ts';
+import { buildLinks, toOperationId } from './links.ts';
 import { SCHEMA_NAMES } from './names.ts';
-import { BYTES, querySchemaOf, responseSchemaOf } from './schemas.ts';
+import { BINARY_SCHEMA, toQuerySchema, toResponseSchema } from './schemas.ts';
 import { shareSchemas } from './share.ts';
 
 type Json = Record<string, unknown>;
@@ -52,11 +52,11 @@ export function buildInlineOpenApi(): Json {
     webhooks: WEBHOOKS,
     components: {
       schemas: {
-        Problem: responseSchemaOf(zProblem),
-        Proposal: responseSchemaOf(zProposalView),
-        WriteOutcome: responseSchemaOf(zWriteOutcome),
-        ...ruleSchemas(),
-        ...eventSchemas(),
+        Problem: toResponseSchema(zProblemDocument),
+        Proposal: toResponseSchema(zProposalView),
+        WriteOutcome: toResponseSchema(zWriteOutcome),
+        ...buildRuleJsonSchemas(),
+        ...buildEventSchemas(),
       },
       headers: HEADERS,
       securitySchemes: {
@@ -112,7 +112,7 @@ function buildOperation(operation: Operation): Json {
   const { name, path, summary, status, otherStatus, accepts } = operation;
   const parameters = buildParameters(operation);
   return {
-    operationId: operationIdOf(operation),
+    operationId: toOperationId(operation),
     tags: [path.split('/')[1] ?? name],
     summary,
     description: describePermissions(operation),
@@ -155,7 +155,7 @@ function buildParameters(operation: Operation): Json[] {
     schema: { type: 'string', minLength: 1 },
     ...buildExample(example.params?.[name]),
   }));
-  const { properties = {}, required } = querySchemaOf(query) as {
+  const { properties = {}, required } = toQuerySchema(query) as {
     properties?: Record<string, Json>;
     required?: string[];
   };
@@ -164,7 +164,7 @@ function buildParameters(operation: Operation): Json[] {
     in: 'query',
     required: required?.includes(name) === true,
     schema,
-    description: fieldText(operation, name),
+    description: getFieldDescription(operation, name),
     ...buildExample(example.query?.[name], schema),
   }));
   const headers = [
@@ -217,10 +217,11 @@ function header(name: string, description: string): Json {
 
 function buildRequestBody(operation: Operation): Json {
   const { body, example } = operation;
-  const schema = withDescriptions(operation, jsonSchemaOf(body));
+  const schema = withDescriptions(operation, toJsonSchema(body));
   if (isEmptySchema(schema)) return {};
   const required = !body.safeParse(undefined).success;
-  const exampleBody = example?.body === undefined ? undefined : fillBody(example.body, resolveBodySample);
+  const exampleBody =
+    example?.body === undefined ? undefined : fillPlaceholders(example.body, resolveBodySample);
   const sample = exampleBody === undefined ? {} : { example: exampleBody };
   const content = { 'application/json': { schema, ...sample }, ...(isPublish(operation) && PUBLISH_MODES) };
   return { requestBody: { required, content } };
@@ -232,7 +233,7 @@ function withDescriptions(operation: Operation, schema: Json): Json {
   if (properties.length === 0) return schema;
   const described = properties.map(([field, fieldSchema]) => [
     field,
-    { ...fieldSchema, description: fieldText(operation, field) },
+    { ...fieldSchema, description: getFieldDescription(operation, field) },
   ]);
   return { ...schema, properties: Object.fromEntries(described) };
 }
@@ -243,7 +244,7 @@ function buildStreamBody(mediaTypes: readonly string[]): Json {
 }
 
 function buildFileContent(mediaTypes: readonly string[]): Json {
-  return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema: BYTES }]));
+  return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema: BINARY_SCHEMA }]));
 }
 
 /** OpenAPI 3.1 cannot describe the items of a stream, so use the extension that became `itemSchema` in 3.2. */
@@ -254,7 +255,7 @@ function buildEventStreamContent(events: NonNullable<Operation['events']>): Json
     properties: {
       event: { const: name },
       id: { type: 'string' },
-      data: { type: 'string', contentMediaType: 'application/json', contentSchema: responseSchemaOf(data) },
+      data: { type: 'string', contentMediaType: 'application/json', contentSchema: toResponseSchema(data) },
     },
   }));
   return { 'text/event-stream': { 'x-oai-itemSchema': { oneOf } } };
@@ -262,13 +263,13 @@ function buildEventStreamContent(events: NonNullable<Operation['events']>): Json
 
 function buildResponse(operation: Operation, description: string): Json {
   const { answer, answers, events } = operation;
-  const schema = responseSchemaOf(answer);
+  const schema = toResponseSchema(answer);
   const emergency = operation.reviewable ? (['Colonnade-Emergency'] as const) : [];
   const headers = headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining', ...emergency);
   if (events !== undefined) return { description, headers, content: buildEventStreamContent(events) };
   if (answers !== undefined) return { description, headers, content: buildFileContent(answers) };
   if (isEmptySchema(schema)) return { description, headers };
-  const links = linksOf(operation);
+  const links = buildLinks(operation);
   if (hasOutcome(operation)) schema.properties = { ...(schema.properties as Json), ...OUTCOME_FIELD };
   return {
     description,
@@ -287,7 +288,7 @@ function isEmptySchema(schema: Json): boolean {
 }
 
 /** Replaces each `$name` placeholder in a body with the result of `lookUp`. */
-export function fillBody(
+export function fillPlaceholders(
   body: Readonly<Record<string, unknown>>,
   lookUp: (text: string) => unknown,
 ): Record<string, unknown> {

@@ -4,14 +4,14 @@ import {
   CLOUD_EVENT_MEDIA_TYPES,
   DELIVERED_EVENT,
   type JsonSchema,
-  jsonSchemaOf,
   LIMITS,
   schemaRef,
+  toJsonSchema,
   WEBHOOK,
   zCloudEventPublish,
   zEventPublished,
 } from '@colonnade/contracts';
-import { BYTES, responseSchemaOf } from './schemas.ts';
+import { BINARY_SCHEMA, toResponseSchema } from './schemas.ts';
 
 export const PUBLISH_HEADERS = toHeaderParameters(BINARY_MODE_HEADERS.properties, []);
 
@@ -21,7 +21,7 @@ export const PUBLISH_MODES = {
   [CLOUD_EVENT_MEDIA_TYPES.batched]: {
     schema: { allOf: [schemaRef('CloudEventBatch'), { maxItems: LIMITS.eventsPerRequest }] },
   },
-  'application/octet-stream': { schema: BYTES },
+  'application/octet-stream': { schema: BINARY_SCHEMA },
 };
 
 export const WEBHOOKS = {
@@ -44,11 +44,11 @@ export const WEBHOOKS = {
   },
 };
 
-export function eventSchemas(): Record<string, JsonSchema> {
-  const published = responseSchemaOf(zEventPublished);
+export function buildEventSchemas(): Record<string, JsonSchema> {
+  const published = toResponseSchema(zEventPublished);
   return {
     Event: DELIVERED_EVENT,
-    CloudEvent: jsonSchemaOf(zCloudEventPublish),
+    CloudEvent: toJsonSchema(zCloudEventPublish),
     CloudEventBatch: { type: 'array', items: schemaRef('CloudEvent') },
     PublishedEvent: published,
     // With a union, every caller would have to rule out a batch before it could read `duplicate`.

@@ -6,7 +6,7 @@ type Link = { operationId: string; parameters: Record<string, string> };
 const ALL_OPERATIONS: readonly Operation[] = OPERATIONS;
 
 /** The name of an operation in generated clients, such as `getPillarsPid`. */
-export function operationIdOf({ method, path }: Operation): string {
+export function toOperationId({ method, path }: Operation): string {
   return `${method.toLowerCase()}${path.replace(/[^a-z]+(\w?)/giu, (_, letter: string) => letter.toUpperCase())}`;
 }
 
@@ -14,7 +14,7 @@ export function operationIdOf({ method, path }: Operation): string {
  * Builds the OpenAPI links from an operation's response to the operations on the returned record. Each link says where
  * to find the IDs and the If-Match value.
  */
-export function linksOf(source: Operation): Record<string, Link> {
+export function buildLinks(source: Operation): Record<string, Link> {
   const record = findRecordPath(source);
   if (record === undefined) return {};
   const depth = record.path.split('/').length;
@@ -26,7 +26,7 @@ export function linksOf(source: Operation): Record<string, Link> {
     const ids = listPathParams(target.path).map((name, index) => [`path.${name}`, record.ids[index]]);
     const takesEtag = target.ifMatch?.split('/').length === depth;
     const etag = takesEtag ? [['header.If-Match', '$response.header.ETag']] : [];
-    return { operationId: operationIdOf(target), parameters: Object.fromEntries([...ids, ...etag]) };
+    return { operationId: toOperationId(target), parameters: Object.fromEntries([...ids, ...etag]) };
   });
   return Object.fromEntries(links.map((link) => [link.operationId, link]));
 }

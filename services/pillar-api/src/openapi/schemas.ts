@@ -1,20 +1,20 @@
-import { type JsonSchema, jsonSchemaOf } from '@colonnade/contracts';
+import { type JsonSchema, toJsonSchema } from '@colonnade/contracts';
 import type { z } from 'zod';
 
-export const BYTES = { type: 'string', format: 'binary' };
+export const BINARY_SCHEMA = { type: 'string', format: 'binary' };
 
-/** Like `jsonSchemaOf`, but a choice of `true` or `false` is a boolean, which looks the same in a URL. */
-export function querySchemaOf(schema: z.ZodType): JsonSchema {
-  return jsonSchemaOf(schema, (node) => {
+/** Like `toJsonSchema`, but a choice of `true` or `false` is a boolean, which looks the same in a URL. */
+export function toQuerySchema(schema: z.ZodType): JsonSchema {
+  return toJsonSchema(schema, (node) => {
     if (String(node.enum) !== 'true,false') return;
     node.type = 'boolean';
     delete node.enum;
   });
 }
 
-/** Like `jsonSchemaOf`, but open-ended, so that generated clients accept the fields and values that later releases add. */
-export function responseSchemaOf(schema: z.ZodType): JsonSchema {
-  const result = jsonSchemaOf(schema, (node) => {
+/** Like `toJsonSchema`, but open-ended, so that generated clients accept the fields and values that later releases add. */
+export function toResponseSchema(schema: z.ZodType): JsonSchema {
+  const result = toJsonSchema(schema, (node) => {
     if (node.additionalProperties === false) delete node.additionalProperties;
     if (node.minimum === Number.MIN_SAFE_INTEGER) delete node.minimum;
     if (node.maximum === Number.MAX_SAFE_INTEGER) delete node.maximum;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pageOf, schemaRef } from '@colonnade/contracts';
+import { pageSchema, schemaRef } from '@colonnade/contracts';
 import { z } from 'zod';
 import { type ApiDocument, findSchema } from './places.ts';
-import { responseSchemaOf } from './schemas.ts';
+import { toResponseSchema } from './schemas.ts';
 import { shareSchemas } from './share.ts';
 
 const zHost = z.strictObject({ id: z.string(), name: z.string() });
@@ -11,7 +11,7 @@ const zHost = z.strictObject({ id: z.string(), name: z.string() });
 /** Adds a route next to one that returns a `Host`. */
 function addRoute(responseSchema: z.ZodType, location = 'GET /host') {
   const route = (schema: z.ZodType) => ({
-    get: { responses: { 200: { content: { 'application/json': { schema: responseSchemaOf(schema) } } } } },
+    get: { responses: { 200: { content: { 'application/json': { schema: toResponseSchema(schema) } } } } },
   });
   const inline = {
     paths: { '/new': route(responseSchema), '/host': route(zHost) },
@@ -23,18 +23,18 @@ function addRoute(responseSchema: z.ZodType, location = 'GET /host') {
 
 test('a new route gets the names of the records that it returns', () => {
   assert.deepEqual(addRoute(zHost).added, schemaRef('Host'));
-  assert.deepEqual(addRoute(pageOf(zHost)).added, schemaRef('HostPage'));
+  assert.deepEqual(addRoute(pageSchema(zHost)).added, schemaRef('HostPage'));
   assert.deepEqual(addRoute(z.object({ best: zHost })).added?.properties, { best: schemaRef('Host') });
 });
 
 test('an optional field of one response joins the record', () => {
   const withNote = zHost.extend({ note: z.string().optional() });
-  assert.deepEqual(addRoute(withNote), { added: schemaRef('Host'), host: responseSchemaOf(withNote) });
+  assert.deepEqual(addRoute(withNote), { added: schemaRef('Host'), host: toResponseSchema(withNote) });
 });
 
 test('a response with another required field, or a field of another type, stays inline', () => {
   for (const other of [zHost.extend({ note: z.string() }), zHost.extend({ name: z.boolean() })])
-    assert.deepEqual(addRoute(other), { added: responseSchemaOf(other), host: responseSchemaOf(zHost) });
+    assert.deepEqual(addRoute(other), { added: toResponseSchema(other), host: toResponseSchema(zHost) });
 });
 
 test('a name whose place is gone is reported', () => {

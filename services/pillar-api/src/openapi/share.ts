@@ -1,5 +1,5 @@
 import { schemaRef } from '@colonnade/contracts';
-import { type ApiDocument, findSchema, jsonOf, type Schema } from './places.ts';
+import { type ApiDocument, findSchema, getJsonSchema, type OpenApiSchema } from './places.ts';
 
 /**
  * Moves the named schemas into `components`, and refers to them wherever the same schema appears.
@@ -20,7 +20,7 @@ export function shareSchemas(
     registry.add(name, schema);
   }
   for (const { responses } of Object.values(document.paths).flatMap((methods) => Object.values(methods)))
-    for (const schema of Object.values(responses).map(jsonOf))
+    for (const schema of Object.values(responses).map(getJsonSchema))
       if (schema !== undefined && registry.of(schema) === undefined) nameResponse(registry, schema);
 
   const schemas: Record<string, object> = {};
@@ -37,23 +37,26 @@ export function shareSchemas(
 }
 
 class SchemaRegistry {
-  readonly schemas = new Map<string, Schema>();
-  readonly #names = new Map<Schema | string, string>();
+  readonly schemas = new Map<string, OpenApiSchema>();
+  readonly #names = new Map<OpenApiSchema | string, string>();
 
   /** A name's first schema is its definition. If two names have the same shape, other copies get the first one. */
-  add(name: string, schema: Schema): void {
+  add(name: string, schema: OpenApiSchema): void {
     if (!this.schemas.has(name)) this.schemas.set(name, schema);
     for (const key of [schema, toShapeKey(schema), toShapeKey(schema, omitDescriptions)])
       if (!this.#names.has(key)) this.#names.set(key, name);
   }
 
-  of(schema: Schema): string | undefined {
+  of(schema: OpenApiSchema): string | undefined {
     const canHaveName = schema.properties ?? schema.enum ?? schema.anyOf ?? schema.oneOf;
     return this.#names.get(schema) ?? (canHaveName && this.#names.get(toShapeKey(schema)));
   }
 }
 
-function toShapeKey({ description: _, ...schema }: Schema, replacer?: typeof omitDescriptions): string {
+function toShapeKey(
+  { description: _, ...schema }: OpenApiSchema,
+  replacer?: typeof omitDescriptions,
+): string {
   return JSON.stringify(schema, replacer);
 }
 
@@ -62,7 +65,7 @@ function omitDescriptions(key: string, value: unknown): unknown {
 }
 
 /** Names a page after its items, and a record that differs only in optional fields, such as `warnings`, after the record. */
-function nameResponse(registry: SchemaRegistry, response: Schema): void {
+function nameResponse(registry: SchemaRegistry, response: OpenApiSchema): void {
   const variant = [...registry.schemas].find(([, record]) => isVariant(record, response));
   if (variant !== undefined) {
     const [name, record] = variant;
@@ -77,7 +80,7 @@ function nameResponse(registry: SchemaRegistry, response: Schema): void {
 }
 
 /** A single field, such as `id`, says too little about a record. A request is strict, so it must never gain a field. */
-function isVariant(record: Schema, { required = [], properties = {} }: Schema): boolean {
+function isVariant(record: OpenApiSchema, { required = [], properties = {} }: OpenApiSchema): boolean {
   if (required.length < 2 || 'additionalProperties' in record || record.required?.join() !== required.join())
     return false;
   return Object.entries(properties).every(
@@ -90,7 +93,7 @@ function replaceWithRefs(registry: SchemaRegistry, parent: object): object {
     if (typeof member !== 'object' || member === null) return member;
     const name = registry.of(member);
     if (name === undefined) return replaceWithRefs(registry, member);
-    const { description }: Schema = member;
+    const { description }: OpenApiSchema = member;
     return { ...schemaRef(name), ...(description !== undefined && { description }) };
   };
   if (Array.isArray(parent)) return parent.map(toRef);

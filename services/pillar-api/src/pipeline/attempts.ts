@@ -1,15 +1,15 @@
 // Decides whether a change starts over after another write lands between its checks and its commit.
 
-import { ColonnadeError, detailsOf } from '@colonnade/contracts';
-import type { Estate, Written } from '../estate/estate.ts';
-import { type Change, NoEmergency, type Outcome } from '../estate/pipeline-types.ts';
-import { isOutdated, writeRuled } from '../minions/membership/settle.ts';
-import type { KnownClock } from './clock.ts';
-import { rulesOf } from './doors.ts';
+import { ColonnadeError, getErrorDetails } from '@colonnade/contracts';
+import type { CommittedWrite, Estate } from '../estate/estate.ts';
+import { type ChangeOutcome, type ChangeRequest, NoEmergency } from '../estate/pipeline-types.ts';
+import { buildMembershipWrite, isOutdatedError } from '../minions/membership/settle.ts';
+import type { ClockCache } from './clock.ts';
+import { getEntryPointRules } from './doors.ts';
 import { deletesCollection } from './stage.ts';
-import type { Turns } from './turns.ts';
+import type { RetryLocks } from './turns.ts';
 
-type Deps = { clock: KnownClock; turns: Turns; maxMutations: number };
+type Deps = { clock: ClockCache; turns: RetryLocks; maxMutations: number };
 
 const MAX_ATTEMPTS = 20;
 const RETRY_BUDGET_MS = 60_000;
@@ -27,7 +27,7 @@ export function startAttempts(
   let isOrdinary = false;
 
   /** Whether rule-based memberships wait until after the commit, because they keep changing or don't fit in it. */
-  function shouldDeferMemberships({ bulk }: Change, { mutations, ruled }: Outcome): boolean {
+  function shouldDeferMemberships({ bulk }: ChangeRequest, { mutations, ruled }: ChangeOutcome): boolean {
     if (ruled.mutations.length === 0 || mutations.some(deletesCollection)) return false;
     const count = (bulk?.stage?.count() ?? mutations.length) + ruled.mutations.length;
     return attemptCount >= DEFER_FROM_ATTEMPT || count > maxMutations;
@@ -35,7 +35,7 @@ export function startAttempts(
 
   return {
     /** `isRepeat` means that an earlier attempt had the same mutations. */
-    async next(): Promise<{ change: Change; isRepeat: boolean }> {
+    async next(): Promise<{ change: ChangeRequest; isRepeat: boolean }> {
       attemptCount += 1;
       const change = isRebuilt ? await changeSource() : changeSource;
       const isRepeat = !isRebuilt && attemptCount > 1;
@@ -46,14 +46,14 @@ export function startAttempts(
 
     /** @returns undefined if the change should start over */
     async commit(
-      change: Change,
-      outcome: Outcome,
-      write: (change: Change, outcome: Outcome) => Promise<Written>,
-    ): Promise<Written | undefined> {
+      change: ChangeRequest,
+      outcome: ChangeOutcome,
+      write: (change: ChangeRequest, outcome: ChangeOutcome) => Promise<CommittedWrite>,
+    ): Promise<CommittedWrite | undefined> {
       const { basis } = outcome;
       if (basis !== undefined && lock === undefined) await turns.giveWay(basis);
       const committed = shouldDeferMemberships(change, outcome)
-        ? { ...outcome, ruled: writeRuled([]) }
+        ? { ...outcome, ruled: buildMembershipWrite([]) }
         : outcome;
       try {
         const result = await write(change, committed);
@@ -81,7 +81,7 @@ export function startAttempts(
 }
 
 function isRaceError(error: unknown): boolean {
-  return detailsOf(error, 'raced') !== undefined;
+  return getErrorDetails(error, 'raced') !== undefined;
 }
 
 /** Whether another write has changed or created a record since the change was built. */
@@ -91,10 +91,11 @@ function isConcurrentWriteError(error: unknown): boolean {
 }
 
 /** Whether the same mutations might succeed after the pipeline completes and checks them again. */
-function canRetryUnchanged(change: Change, { ruled }: Outcome, error: unknown): boolean {
+function canRetryUnchanged(change: ChangeRequest, { ruled }: ChangeOutcome, error: unknown): boolean {
   // A proposal must be planned again, because its approvals are tied to its effects.
   if (change.proposal !== undefined) return false;
   return (
-    isRaceError(error) || (!rulesOf(change).keepsMembers && ruled.mutations.length > 0 && isOutdated(error))
+    isRaceError(error) ||
+    (!getEntryPointRules(change).keepsMembers && ruled.mutations.length > 0 && isOutdatedError(error))
   );
 }

@@ -1,22 +1,22 @@
 // Determines which concurrent changes conflict. The store compares their claims inside its transaction.
 
 import { minionEnv } from '@colonnade/contracts';
-import { type Basis, CLAIM_ALL, type Clock, LINK } from '@colonnade/estate-store';
-import type { Dependencies } from '../effects/dependencies.ts';
-import { GRAINS, targetsOf } from '../effects/graph.ts';
-import { EVERY_NAME, namesOf } from '../effects/mutated.ts';
-import { ofKind, type RecordChange } from '../estate/pipeline-types.ts';
-import type { Verdicts } from './doors.ts';
-import { receivedSides } from './records.ts';
+import { CLAIM_ALL, type Clock, LINK_CLAIM_PREFIX, type WriteBasis } from '@colonnade/estate-store';
+import type { PillarDependencies } from '../effects/dependencies.ts';
+import { findReferenceTargets, GRAINS_TARGET } from '../effects/graph.ts';
+import { EVERY_NAME, listAffectedNames } from '../effects/mutated.ts';
+import { filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import type { CheckVerdicts } from './doors.ts';
+import { listMinionFacingPillars } from './records.ts';
 
 type CheckedChange = {
   records: readonly RecordChange[];
   /** Set for a change that may have more records than it lists. */
   claimsAll?: boolean | undefined;
-  verdicts: Verdicts;
+  verdicts: CheckVerdicts;
   clock: Clock;
   /** Undefined if the change did not need a pass over the minions. */
-  dependencies: Dependencies | undefined;
+  dependencies: PillarDependencies | undefined;
 };
 
 /** The scope of one minion, or undefined for something that minions share. */
@@ -32,37 +32,41 @@ const GRAIN_VALUE = 'grain-value';
  * Claimed when a schema changes, or a reference that a schema depends on. It is the link claim for the empty name,
  * which no pillar has.
  */
-const SCHEMA_LINK = LINK;
+const SCHEMA_LINK = LINK_CLAIM_PREFIX;
 /** Claimed when an inventory changes. Only a proposal that changes a rule depends on those of other minions. */
 const FACTS = 'facts';
 /** Claimed when a proposal changes a rule. No pillar has this name either. */
-const RULE_LINK = `${LINK}\n`;
+const RULE_LINK = `${LINK_CLAIM_PREFIX}\n`;
 /** A change to more minions than this is treated as a change to all of them. */
 const MAX_OWNERS = 50;
 
 const toValueClaim = (name: string) => `value:${name}`;
-const toLinkClaim = (name: string) => LINK + name;
+const toLinkClaim = (name: string) => LINK_CLAIM_PREFIX + name;
 
 /**
  * Returns a change's claims and dependencies. A change that cannot fail the reference or schema check needs none,
  * because it would pass in any commit order. As a result, registrations and jobs never delay other changes.
  */
-export function basisOf({
+export function computeBasis({
   records,
   claimsAll,
   verdicts,
   clock,
   dependencies,
-}: CheckedChange): Basis | undefined {
+}: CheckedChange): WriteBasis | undefined {
   if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
-  const pillars = claimsAll ? [] : ofKind(records, 'pillar');
-  const writtenPillars = receivedSides(pillars);
+  const pillars = claimsAll ? [] : filterByKind(records, 'pillar');
+  const writtenPillars = listMinionFacingPillars(pillars);
   const writtenOwners = writtenPillars.map(({ tgtType, pillarenv }) =>
     tgtType === 'minion' ? pillarenv : undefined,
   );
   const movedOwners = claimsAll ? [undefined] : records.flatMap(listMovedOwners);
-  const setsSchema = ofKind(records, 'schema').some(({ after }) => after !== undefined);
-  const { affected = namesOf(writtenPillars), checked = [], hasSchemas = false } = dependencies ?? {};
+  const setsSchema = filterByKind(records, 'schema').some(({ after }) => after !== undefined);
+  const {
+    affected = listAffectedNames(writtenPillars),
+    checked = [],
+    hasSchemas = false,
+  } = dependencies ?? {};
 
   const owners = [...writtenOwners, ...movedOwners, ...(setsSchema ? [undefined] : [])];
   const readClaims = checked.map(toValueClaim);
@@ -72,17 +76,20 @@ export function basisOf({
   if (dependencies !== undefined && movedOwners.length > 0) readClaims.push(MEMBERS, SCHEMA_VALUE);
   const dependsOn = [...affected.map(toLinkClaim), ...toDependencyKeys(readClaims, owners)];
   if (movedOwners.length > 0) dependsOn.push(SCHEMA_LINK);
-  if (claimsAll || namesOf(writtenPillars).includes(EVERY_NAME))
+  if (claimsAll || listAffectedNames(writtenPillars).includes(EVERY_NAME))
     return { clock, dependsOn, claims: [CLAIM_ALL] };
 
   const claims = [
     ...writtenPillars.flatMap((pillar, i) =>
-      namesOf([pillar]).flatMap((name) => toClaimKeys(toValueClaim(name), writtenOwners[i])),
+      listAffectedNames([pillar]).flatMap((name) => toClaimKeys(toValueClaim(name), writtenOwners[i])),
     ),
     ...movedOwners.flatMap((owner) => toClaimKeys(MEMBERS, owner)),
     ...(hasSchemas ? writtenOwners.flatMap((owner) => toClaimKeys(SCHEMA_VALUE, owner)) : []),
   ];
-  if (setsSchema || pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0))
+  if (
+    setsSchema ||
+    pillars.some(({ after }) => after !== undefined && findReferenceTargets(after)?.length !== 0)
+  )
     claims.push(...[...checked, EVERY_NAME].map(toLinkClaim), ...(hasSchemas ? [SCHEMA_LINK] : []));
   return { clock, dependsOn, claims };
 }
@@ -93,17 +100,17 @@ export function basisOf({
  * @param senderScopes the scopes of the minions that sent an inventory
  * @param changedScopes the scopes of the minions whose pillars change
  */
-export function basisOfGrains(
+export function computeGrainsBasis(
   clock: Clock,
   senderScopes: readonly string[],
   changedScopes: readonly string[],
-): Basis {
-  const dependsOn = [toLinkClaim(GRAINS), ...toDependencyKeys([GRAIN_VALUE, MEMBERS], senderScopes)];
+): WriteBasis {
+  const dependsOn = [toLinkClaim(GRAINS_TARGET), ...toDependencyKeys([GRAIN_VALUE, MEMBERS], senderScopes)];
   return { clock, dependsOn, claims: changedScopes.flatMap((owner) => toClaimKeys(GRAIN_VALUE, owner)) };
 }
 
 /** Returns the basis for a proposal that changes a rule, whose approvals cover the members that it was planned with. */
-export function basisOfRule(clock: Clock): Basis {
+export function computeRuleBasis(clock: Clock): WriteBasis {
   return { clock, dependsOn: toDependencyKeys([FACTS], [undefined]), claims: [RULE_LINK] };
 }
 
@@ -111,20 +118,20 @@ export function basisOfRule(clock: Clock): Basis {
  * Returns the basis for an inventory, which a protection lets through only if it changes no membership.
  * @param owner the minion's scope
  */
-export function basisOfInventory(clock: Clock, owner: string, isChanged: boolean): Basis {
+export function computeInventoryBasis(clock: Clock, owner: string, isChanged: boolean): WriteBasis {
   const dependsOn = [RULE_LINK, ...toDependencyKeys([FACTS], [owner])];
   return { clock, dependsOn, claims: isChanged ? toClaimKeys(FACTS, owner) : [] };
 }
 
 /** Returns a basis that is valid only while both of these are. */
-export function joinBases(a: Basis | undefined, b: Basis | undefined): Basis | undefined {
+export function joinBases(a: WriteBasis | undefined, b: WriteBasis | undefined): WriteBasis | undefined {
   if (a === undefined || b === undefined) return a ?? b;
   const { clock } = a.clock.tick <= b.clock.tick ? a : b;
   return { clock, dependsOn: [...a.dependsOn, ...b.dependsOn], claims: [...a.claims, ...b.claims] };
 }
 
 /** Whether committing the first change would make the store reject the second. */
-export function outdates({ claims }: Basis, { dependsOn }: Basis): boolean {
+export function invalidatesBasis({ claims }: WriteBasis, { dependsOn }: WriteBasis): boolean {
   return dependsOn.length > 0 && !new Set(claims).isDisjointFrom(new Set([CLAIM_ALL, ...dependsOn]));
 }
 

@@ -5,14 +5,14 @@ import { readChanges } from '../estate/read-snapshot.ts';
  * The latest store clock that this process has seen. It is safe to use a stale clock, since at worst that costs a
  * retry.
  */
-export type KnownClock = {
+export type ClockCache = {
   /** Returns the cached clock, reading the store only on the first call. */
   recall(): Promise<Clock>;
   read(): Promise<Clock>;
   note(clock: Clock): void;
 };
 
-export function createKnownClock(store: Pick<EstateStore, 'snapshot'>): KnownClock {
+export function createClockCache(store: Pick<EstateStore, 'snapshot'>): ClockCache {
   let cached: Clock | undefined;
   const record = (clock: Clock) => {
     if (cached?.incarnation !== clock.incarnation || cached.tick < clock.tick) cached = clock;

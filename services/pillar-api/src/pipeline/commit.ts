@@ -1,38 +1,45 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
-  type Clearance,
   type EstateStore,
   HeldError,
   type ImportChange,
+  type ProtectionClearance,
   type WriteBatch,
 } from '@colonnade/estate-store';
-import { inSpan } from '@colonnade/service-kit/spans';
-import type { Written } from '../estate/estate.ts';
+import { withSpan } from '@colonnade/service-kit/spans';
+import type { CommittedWrite } from '../estate/estate.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
-import { type Change, GENERATOR, type Outcome, type Write } from '../estate/pipeline-types.ts';
-import { currentReason } from '../estate/reasons.ts';
-import { DOORS } from './doors.ts';
-import { withRuledEvents } from './events.ts';
+import {
+  type ChangeOutcome,
+  type ChangeRequest,
+  type EstateWrite,
+  GENERATOR_AUTHOR,
+} from '../estate/pipeline-types.ts';
+import { getCurrentReason } from '../estate/reasons.ts';
+import { ENTRY_POINTS } from './doors.ts';
+import { withMembershipEvents } from './events.ts';
 import { deletesCollection, openStage } from './stage.ts';
 
 /**
  * Writes an outcome in one transaction, together with `extraWrite`.
  * @throws HeldError, and the store's other errors
  */
-export async function commit(
+export async function commitChange(
   store: EstateStore,
-  change: Change,
-  outcome: Outcome,
-  clearance: Clearance,
-  extraWrite: Write = { mutations: [] },
-): Promise<Written> {
+  change: ChangeRequest,
+  outcome: ChangeOutcome,
+  clearance: ProtectionClearance,
+  extraWrite: EstateWrite = { mutations: [] },
+): Promise<CommittedWrite> {
   const { actor, bulk, idempotency } = change;
   const { mutations, ruled } = outcome;
-  const events = [...withRuledEvents(change, outcome), ...(extraWrite.events ?? [])];
+  const events = [...withMembershipEvents(change, outcome), ...(extraWrite.events ?? [])];
   const basis = clearance.isTrial ? undefined : outcome.basis;
   // In the history, only the lack of a reason distinguishes the generator from a user with the same name.
   const reason =
-    actor.name === GENERATOR && !DOORS[change.door].isAutomatic ? 'Written by a user' : undefined;
+    actor.name === GENERATOR_AUTHOR && !ENTRY_POINTS[change.door].isAutomatic
+      ? 'Written by a user'
+      : undefined;
   const batchFields = { by: actor.name, events, clearance, basis, reason };
   if (bulk === undefined && ruled.mutations.length <= LIMITS.batchPillars) {
     // A trial must not replay the response to an earlier request.
@@ -63,9 +70,12 @@ export async function commit(
 }
 
 /** @throws the store's errors, with their fields named as in HTTP bodies */
-export async function writeBatch(store: EstateStore, draft: Omit<WriteBatch, 'atMs'>): Promise<Written> {
+export async function writeBatch(
+  store: EstateStore,
+  draft: Omit<WriteBatch, 'atMs'>,
+): Promise<CommittedWrite> {
   try {
-    return await inSpan('store write', { kind: 'client' }, async () => {
+    return await withSpan('store write', { kind: 'client' }, async () => {
       // Stamp the batch here so that its events continue the trace under this span.
       const batch = stampBatch(draft);
       return { ...(await store.write(batch)), atMs: batch.atMs };
@@ -80,7 +90,7 @@ function stampBatch<T extends Pick<WriteBatch, 'events' | 'reason'>>(batch: T) {
     ...batch,
     events: withTrace(batch.events),
     atMs: Date.now(),
-    reason: currentReason() ?? batch.reason,
+    reason: getCurrentReason() ?? batch.reason,
   };
 }
 

@@ -1,34 +1,39 @@
 import type { Compatibility, Effects, MergeWarning } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
-import type { CoverageOf } from '../effects/coverage.ts';
-import type { Dependencies } from '../effects/dependencies.ts';
+import type { CoverageLookup } from '../effects/coverage.ts';
+import type { PillarDependencies } from '../effects/dependencies.ts';
 import { findEffects, type WatchedChange } from '../effects/effects.ts';
-import { createGraph, follow, type Graph, targetsOf } from '../effects/graph.ts';
+import {
+  createReferenceGraph,
+  findReachableNames,
+  findReferenceTargets,
+  type ReferenceGraph,
+} from '../effects/graph.ts';
 import type { SchemaRunner } from '../effects/misfits.ts';
-import { EVERY_NAME, namesOf } from '../effects/mutated.ts';
-import { inPieces } from '../effects/pieces.ts';
+import { EVERY_NAME, listAffectedNames } from '../effects/mutated.ts';
+import { batchKeys } from '../effects/pieces.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
-import { type Outcome, ofKind, type RecordChange } from '../estate/pipeline-types.ts';
-import type { KnownClock } from './clock.ts';
-import type { Verdicts } from './doors.ts';
-import { receivedSides } from './records.ts';
+import { type ChangeOutcome, filterByKind, type RecordChange } from '../estate/pipeline-types.ts';
+import type { ClockCache } from './clock.ts';
+import type { CheckVerdicts } from './doors.ts';
+import { listMinionFacingPillars } from './records.ts';
 
 type Store = Pick<EstateStore, 'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas'>;
-export type EffectParts = {
+export type EffectDeps = {
   store: Store;
   references: ReferenceCache;
   schemas: SchemaRunner;
-  clock: KnownClock;
+  clock: ClockCache;
   compatibility?: Compatibility;
 };
 
 /** The result of comparing minions. `clock` is read before any of the compared data. */
 type MinionComparison = {
   effects: Effects | undefined;
-  coverageOf?: CoverageOf | undefined;
+  coverageOf?: CoverageLookup | undefined;
   warnings: MergeWarning[];
   clock: Clock;
-  dependencies: Dependencies | undefined;
+  dependencies: PillarDependencies | undefined;
 };
 
 /**
@@ -37,15 +42,15 @@ type MinionComparison = {
  * @throws ColonnadeError as for `findEffects`
  */
 export async function compareMinions(
-  deps: EffectParts,
+  deps: EffectDeps,
   {
     mutations,
     records,
     showsEffects,
     watch,
     signal,
-  }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> & Pick<Outcome, 'records'>,
-  verdicts: Verdicts,
+  }: Pick<WatchedChange, 'mutations' | 'showsEffects' | 'watch' | 'signal'> & Pick<ChangeOutcome, 'records'>,
+  verdicts: CheckVerdicts,
 ): Promise<MinionComparison> {
   const { store, references, schemas, compatibility } = deps;
   let readGraph = createGraphReader(deps);
@@ -57,7 +62,7 @@ export async function compareMinions(
       : verdicts.schemas === 'refuse' && (await touchesSchemas(store, readGraph, records));
   let clock = await deps.clock.recall();
   let [firstBroken, checksSchemas] = [await canBreakReferences(), await canBreakSchemas()];
-  let dependencies: Dependencies | undefined;
+  let dependencies: PillarDependencies | undefined;
   if (!showsEffects && !firstBroken && !checksSchemas)
     return { effects: undefined, warnings: [], clock, dependencies };
   // The comparison is too slow to risk repeating it over a stale clock. Read the current clock, then decide again which
@@ -66,11 +71,11 @@ export async function compareMinions(
   readGraph = createGraphReader(deps);
   firstBroken ||= await canBreakReferences();
   checksSchemas ||= await canBreakSchemas();
-  const onDependencies = (result: Dependencies) => {
+  const onDependencies = (result: PillarDependencies) => {
     dependencies = result;
   };
-  let getCoverage: CoverageOf | undefined;
-  const onCoverage = (result: CoverageOf) => {
+  let getCoverage: CoverageLookup | undefined;
+  const onCoverage = (result: CoverageLookup) => {
     getCoverage = result;
   };
   const warnings: MergeWarning[] = [];
@@ -94,10 +99,10 @@ export async function compareMinions(
 const storesWithOutlines = new WeakSet<Store>();
 
 /** Lets both checks share one read of the references. */
-function createGraphReader({ store, references }: EffectParts): ReferenceCache {
-  let graph: Promise<Graph> | undefined;
+function createGraphReader({ store, references }: EffectDeps): ReferenceCache {
+  let graph: Promise<ReferenceGraph> | undefined;
   const read = async () => {
-    if (!storesWithOutlines.has(store) && !(await hasOutlines(store))) return createGraph();
+    if (!storesWithOutlines.has(store) && !(await hasOutlines(store))) return createReferenceGraph();
     storesWithOutlines.add(store);
     return await references();
   };
@@ -108,24 +113,25 @@ function createGraphReader({ store, references }: EffectParts): ReferenceCache {
 }
 
 async function touchesReferences(references: ReferenceCache, records: readonly RecordChange[]) {
-  const pillars = ofKind(records, 'pillar');
-  const writtenPillars = receivedSides(pillars);
+  const pillars = filterByKind(records, 'pillar');
+  const writtenPillars = listMinionFacingPillars(pillars);
   if (writtenPillars.length === 0) return false;
-  if (pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0)) return true;
+  if (pillars.some(({ after }) => after !== undefined && findReferenceTargets(after)?.length !== 0))
+    return true;
   const { targets, referrers } = await references();
   if (targets.size === 0) return false;
-  return namesOf(writtenPillars).some(
+  return listAffectedNames(writtenPillars).some(
     (name) => name === EVERY_NAME || targets.has(name) || referrers.has(name),
   );
 }
 
 async function touchesSchemas(store: Store, references: ReferenceCache, records: readonly RecordChange[]) {
-  if (ofKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
+  if (filterByKind(records, 'schema').some(({ after }) => after !== undefined)) return true;
   const movesScopes = records.some(changesScopes);
-  const writtenNames = namesOf(receivedSides(ofKind(records, 'pillar')));
+  const writtenNames = listAffectedNames(listMinionFacingPillars(filterByKind(records, 'pillar')));
   if ((!movesScopes && writtenNames.length === 0) || !(await store.hasSchemas())) return false;
   if (movesScopes || writtenNames.includes(EVERY_NAME)) return true;
-  for await (const names of inPieces(follow([await references()], 'referrers', writtenNames)))
+  for await (const names of batchKeys(findReachableNames([await references()], 'referrers', writtenNames)))
     if (await store.hasSchemas(names)) return true;
   return false;
 }

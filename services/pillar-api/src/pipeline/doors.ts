@@ -1,4 +1,4 @@
-import type { Actor, Change, Door } from '../estate/pipeline-types.ts';
+import type { Actor, ChangeRequest, EntryPoint } from '../estate/pipeline-types.ts';
 
 /**
  * What happens if a check finds a problem. `warn` turns it into a warning. `report` allows the change silently, so only
@@ -6,11 +6,11 @@ import type { Actor, Change, Door } from '../estate/pipeline-types.ts';
  */
 type Verdict = 'refuse' | 'warn' | 'report' | 'skip';
 /** By the name of the check. A check that is not listed refuses. */
-export type Verdicts = Readonly<Partial<Record<string, Verdict>>>;
+export type CheckVerdicts = Readonly<Partial<Record<string, Verdict>>>;
 
-export type DoorRules = {
+export type EntryPointRules = {
   changes: string;
-  except?: Verdicts;
+  except?: CheckVerdicts;
   /** `--force` and `--emergency` waive no check. */
   waivesNothing?: true;
   /** Which pillars with a name that controls Salt need its permission: `written` exempts deleting and moving away. */
@@ -29,11 +29,11 @@ export type DoorRules = {
   isAutomatic?: true;
 };
 
-const REPORT: Verdicts = { references: 'report', schemas: 'report', certificates: 'report' };
-const SKIP: Verdicts = { references: 'skip', schemas: 'skip', certificates: 'skip' };
+const REPORT: CheckVerdicts = { references: 'report', schemas: 'report', certificates: 'report' };
+const SKIP: CheckVerdicts = { references: 'skip', schemas: 'skip', certificates: 'skip' };
 
 /** Everything that differs between entry points. docs/reference/checks.md is generated from this table. */
-export const DOORS: Readonly<Record<Door, DoorRules>> = {
+export const ENTRY_POINTS: Readonly<Record<EntryPoint, EntryPointRules>> = {
   pillar: {
     changes: 'writing, deleting, renaming, moving or restoring pillars',
     saltNames: 'all',
@@ -100,18 +100,25 @@ const PROPOSAL_RULES = {
   announcesMembersFirst: undefined,
 };
 
-export function rulesOf({ door, bulk, proposal }: Pick<Change, 'door' | 'bulk' | 'proposal'>) {
-  return { ...DOORS[door], ...(bulk && BULK_RULES), ...(proposal && PROPOSAL_RULES) };
+export function getEntryPointRules({
+  door,
+  bulk,
+  proposal,
+}: Pick<ChangeRequest, 'door' | 'bulk' | 'proposal'>) {
+  return { ...ENTRY_POINTS[door], ...(bulk && BULK_RULES), ...(proposal && PROPOSAL_RULES) };
 }
 
 /** Whether a check refuses changes at this door, unless it is waived. */
-export function refuses(entryPoint: Door, check: string): boolean {
-  return DOORS[entryPoint].except?.[check] === undefined;
+export function isCheckEnforced(entryPoint: EntryPoint, check: string): boolean {
+  return ENTRY_POINTS[entryPoint].except?.[check] === undefined;
 }
 
 /** `force` waives the reference and certificate checks, and an emergency also waives the schema check. */
-export function verdictsOf(entryPoint: Door, { way, force }: Pick<Actor, 'way' | 'force'>): Verdicts {
-  const { except, waivesNothing } = DOORS[entryPoint];
+export function getVerdicts(
+  entryPoint: EntryPoint,
+  { way, force }: Pick<Actor, 'way' | 'force'>,
+): CheckVerdicts {
+  const { except, waivesNothing } = ENTRY_POINTS[entryPoint];
   const isEmergency = way === 'emergency' && !waivesNothing;
   const forcible = isEmergency || (force && !waivesNothing) ? 'report' : 'refuse';
   return {

@@ -4,21 +4,26 @@ import { toColonnadeError } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { findEffects } from '../effects/effects.ts';
 import type { Estate } from '../estate/estate.ts';
-import { type Change, type Outcome, ofKind, type PillarChange } from '../estate/pipeline-types.ts';
-import type { CheckParts, Subject } from './checks/check.ts';
-import { asDenied, mayBreakMerges } from './checks/rights.ts';
-import { requirePassed, runChecks } from './checks/run.ts';
-import { basisOf, joinBases } from './claims.ts';
-import { compareMinions, type EffectParts } from './compare.ts';
-import { refuses, rulesOf, verdictsOf } from './doors.ts';
-import { deriveEvents, eventsOf } from './events.ts';
+import {
+  type ChangeOutcome,
+  type ChangeRequest,
+  filterByKind,
+  type PillarChange,
+} from '../estate/pipeline-types.ts';
+import type { ChangeCheckDeps, CheckSubject } from './checks/check.ts';
+import { canBreakMerges, toForceDenial } from './checks/rights.ts';
+import { assertChecksPassed, runChangeChecks } from './checks/run.ts';
+import { computeBasis, joinBases } from './claims.ts';
+import { compareMinions, type EffectDeps } from './compare.ts';
+import { getEntryPointRules, getVerdicts, isCheckEnforced } from './doors.ts';
+import { combineEvents, deriveEvents } from './events.ts';
 import { completeGrains } from './grains.ts';
 import { completeMemberships } from './memberships.ts';
 import { completeDeletions } from './pillars.ts';
 import { compareRecords } from './records.ts';
 import { readRuleBasis } from './rule-basis.ts';
 
-export type EvaluateParts = EffectParts & CheckParts;
+export type EvaluateDeps = EffectDeps & ChangeCheckDeps;
 
 /** How long an emergency waits to find out which checks it would have failed. */
 const SKIPPED_CHECKS_TIMEOUT_MS = 10_000;
@@ -27,23 +32,28 @@ const SKIPPED_CHECKS_TIMEOUT_MS = 10_000;
  * Returns the outcome to commit, including all of its events.
  * @param isRepeat whether another write has landed since the change's preview
  */
-export async function evaluate(deps: EvaluateParts, change: Change, isRepeat: boolean): Promise<Outcome> {
+export async function evaluateChange(
+  deps: EvaluateDeps,
+  change: ChangeRequest,
+  isRepeat: boolean,
+): Promise<ChangeOutcome> {
   const { previewed } = change;
   let outcome = isRepeat ? undefined : previewed;
   if (outcome === undefined) {
-    const checked = (rulesOf(change).keepsMembers && previewed) || (await checkRecords(deps, change));
+    const checked =
+      (getEntryPointRules(change).keepsMembers && previewed) || (await checkRecords(deps, change));
     outcome = await checkMinions(deps, { ...change, showsEffects: false }, checked);
   }
-  return { ...outcome, events: eventsOf(change, outcome) };
+  return { ...outcome, events: combineEvents(change, outcome) };
 }
 
 /**
  * Completes a change, compares its records, and checks them.
  * @throws ColonnadeError for a record that is invalid, or that the actor may not write
  */
-export async function checkRecords(deps: EvaluateParts, change: Change): Promise<Outcome> {
+export async function checkRecords(deps: EvaluateDeps, change: ChangeRequest): Promise<ChangeOutcome> {
   const { store } = deps;
-  const { isComplete, pinsMembers } = rulesOf(change);
+  const { isComplete, pinsMembers } = getEntryPointRules(change);
   const { known, bulk: { records: streamed } = {} } = change;
   const mutations = isComplete ? change.mutations : await completeDeletions(store, change.mutations);
   const ruleBasis = await readRuleBasis(deps, change);
@@ -51,14 +61,14 @@ export async function checkRecords(deps: EvaluateParts, change: Change): Promise
   const records = streamed ?? (await compareRecords(store, completed.mutations, { known, minions }));
   // A planner has already passed its records to `checkRecord`.
   const unchecked = { ...completed, records: streamed ? [] : records, effects: undefined };
-  const results = await runChecks(deps, 'records', buildCheckSubject(store, change, unchecked));
+  const results = await runChangeChecks(deps, 'records', buildCheckSubject(store, change, unchecked));
   const grains = await completeGrains(deps, completed.mutations);
   return {
     ...completed,
     ...results,
     ...grains,
     records,
-    pillars: ofKind(records, 'pillar'),
+    pillars: filterByKind(records, 'pillar'),
     // If a minion's memberships also change, a later event lists the new ones.
     events: [...grains.events, ...(isComplete ? [] : deriveEvents({ records }))],
     basis: joinBases(grains.basis, pinsMembers && completed.matchedAt === undefined ? undefined : ruleBasis),
@@ -69,12 +79,12 @@ export async function checkRecords(deps: EvaluateParts, change: Change): Promise
 }
 
 export async function checkRecord(
-  deps: CheckParts,
+  deps: ChangeCheckDeps,
   ...[context, record]: Parameters<Estate['checkRecord']>
 ): ReturnType<Estate['checkRecord']> {
   const subject = { ...context, bulk: { audited: [] }, records: [record], mutations: [], effects: undefined };
-  const results = await runChecks(deps, 'records', subject);
-  requirePassed(results);
+  const results = await runChangeChecks(deps, 'records', subject);
+  assertChecksPassed(results);
   return results.warnings;
 }
 
@@ -82,14 +92,18 @@ export async function checkRecord(
  * Compares the minions before and after the change, and checks them.
  * @throws ColonnadeError as for `findEffects`
  */
-export async function checkMinions(deps: EvaluateParts, change: Change, outcome: Outcome): Promise<Outcome> {
+export async function checkMinions(
+  deps: EvaluateDeps,
+  change: ChangeRequest,
+  outcome: ChangeOutcome,
+): Promise<ChangeOutcome> {
   const { door, actor } = change;
-  const { hasNoCaller, claimsAll, pinsMembers } = rulesOf(change);
-  const fullWrite = withRuled(outcome);
-  const waived = verdictsOf(door, actor);
-  const isOverridden = refuses(door, 'references') && waived.references !== 'refuse';
+  const { hasNoCaller, claimsAll, pinsMembers } = getEntryPointRules(change);
+  const fullWrite = withRuleMemberships(outcome);
+  const waived = getVerdicts(door, actor);
+  const isOverridden = isCheckEnforced(door, 'references') && waived.references !== 'refuse';
   const principal = isOverridden && !hasNoCaller ? actor.request?.principal : undefined;
-  const isDenied = principal !== undefined && !(await mayBreakMerges(principal, outcome.pillars));
+  const isDenied = principal !== undefined && !(await canBreakMerges(principal, outcome.pillars));
   const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
 
   const { effects, coverageOf, warnings, ...comparison } = await compareMinions(
@@ -98,19 +112,19 @@ export async function checkMinions(deps: EvaluateParts, change: Change, outcome:
     verdicts,
   );
   const subject = buildCheckSubject(deps.store, change, { ...fullWrite, effects });
-  const results = await runChecks(deps, 'minions', subject, verdicts);
+  const results = await runChangeChecks(deps, 'minions', subject, verdicts);
   if (change.warnsAmong !== undefined && outcome.faults.length + results.faults.length === 0)
     await findEffects(deps.store, deps.references, fullWrite.mutations, {
       among: change.warnsAmong,
       signal: change.signal,
       onWarnings: (newWarnings) => results.warnings.push(...newWarnings),
     });
-  const basis = basisOf({ ...comparison, records: fullWrite.records, claimsAll, verdicts });
+  const basis = computeBasis({ ...comparison, records: fullWrite.records, claimsAll, verdicts });
   return {
     ...outcome,
     effects,
     coverageOf,
-    faults: [...outcome.faults, ...(isDenied ? results.faults.map(asDenied) : results.faults)],
+    faults: [...outcome.faults, ...(isDenied ? results.faults.map(toForceDenial) : results.faults)],
     warnings: [...outcome.warnings, ...warnings, ...results.warnings],
     isForced: actor.force && verdicts.references !== 'refuse',
     // Join them only for proposals. Other changes may reuse their records on a retry, where the old basis would fail.
@@ -120,12 +134,12 @@ export async function checkMinions(deps: EvaluateParts, change: Change, outcome:
 
 function buildCheckSubject(
   store: Estate['store'],
-  { door, actor, bulk, proposal, showsEffects = false, principal: actingPrincipal, signal }: Change,
-  { records, mutations, effects }: Pick<Outcome, 'records' | 'mutations' | 'effects'>,
-): Subject {
-  const { hasNoCaller, findsStored } = rulesOf({ door, bulk, proposal });
+  { door, actor, bulk, proposal, showsEffects = false, principal: actingPrincipal, signal }: ChangeRequest,
+  { records, mutations, effects }: Pick<ChangeOutcome, 'records' | 'mutations' | 'effects'>,
+): CheckSubject {
+  const { hasNoCaller, findsStored } = getEntryPointRules({ door, bulk, proposal });
   const principal = hasNoCaller ? undefined : (actingPrincipal ?? actor.request?.principal);
-  const findPillar = createPillarFinder(store, findsStored ? [] : ofKind(records, 'pillar'));
+  const findPillar = createPillarFinder(store, findsStored ? [] : filterByKind(records, 'pillar'));
   return {
     door,
     actor,
@@ -142,13 +156,13 @@ function buildCheckSubject(
 }
 
 /** Runs the checks that an emergency waives, and describes what they find. They may delay it, but never stop it. */
-export async function findSkipped(
-  deps: EvaluateParts & {
+export async function describeSkippedChecks(
+  deps: EvaluateDeps & {
     /** Logs the error that stopped the checks, since the emergency proceeds without them. */
     onChecksFailed(error: unknown): void;
   },
-  change: Change,
-  outcome: Outcome,
+  change: ChangeRequest,
+  outcome: ChangeOutcome,
 ): Promise<string[]> {
   const signal = AbortSignal.timeout(SKIPPED_CHECKS_TIMEOUT_MS);
   const actor = { ...change.actor, way: 'write', force: false } as const;
@@ -167,7 +181,11 @@ export async function findSkipped(
   return result.faults.filter(({ isRefused }) => isRefused).map(({ detail }) => detail);
 }
 
-export function withRuled({ mutations, records, ruled }: Outcome): Pick<Outcome, 'mutations' | 'records'> {
+export function withRuleMemberships({
+  mutations,
+  records,
+  ruled,
+}: ChangeOutcome): Pick<ChangeOutcome, 'mutations' | 'records'> {
   if (ruled.mutations.length === 0) return { mutations, records };
   return { mutations: [...mutations, ...ruled.mutations], records: [...records, ...ruled.records] };
 }

@@ -1,19 +1,24 @@
 import type { OutboxDraft } from '@colonnade/estate-store';
-import { minionEvent, minionMovedEvent, pillarEvent, pillarMovedEvent } from '../estate/estate-events.ts';
 import {
-  type Change,
+  buildMinionEvent,
+  buildMinionMovedEvent,
+  buildPillarEvent,
+  buildPillarMovedEvent,
+} from '../estate/estate-events.ts';
+import {
+  type ChangeOutcome,
+  type ChangeRequest,
+  filterByKind,
   type MinionChange,
-  type Outcome,
-  ofKind,
   type PillarChange,
 } from '../estate/pipeline-types.ts';
-import { rulesOf } from './doors.ts';
+import { getEntryPointRules } from './doors.ts';
 
 /**
  * Combines the entry point's events with the derived ones. A task is announced before its pillars and deleted after
  * them.
  */
-export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft[] {
+export function combineEvents({ events = [] }: ChangeRequest, outcome: ChangeOutcome): OutboxDraft[] {
   return startsWithPillar(outcome) ? [...outcome.events, ...events] : [...events, ...outcome.events];
 }
 
@@ -21,32 +26,34 @@ export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft
  * Appends the events for rule-based memberships. An apply is the exception: it emits them before its collection
  * deletions and pillar changes. Subscribers may rely on both orderings.
  */
-export function withRuledEvents(change: Change, { events, ruled }: Outcome): OutboxDraft[] {
-  const isApply = rulesOf(change).announcesMembersFirst;
+export function withMembershipEvents(change: ChangeRequest, { events, ruled }: ChangeOutcome): OutboxDraft[] {
+  const isApply = getEntryPointRules(change).announcesMembersFirst;
   const index = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
   const insertIndex = isApply && index >= 0 ? index : events.length;
   return [...events.slice(0, insertIndex), ...ruled.events, ...events.slice(insertIndex)];
 }
 
-export function deriveEvents(outcome: Pick<Outcome, 'records'>): OutboxDraft[] {
+export function deriveEvents(outcome: Pick<ChangeOutcome, 'records'>): OutboxDraft[] {
   const { records } = outcome;
   const events = [
-    buildMinionEvents(ofKind(records, 'minion')),
-    ofKind(records, 'pillar').flatMap(buildPillarEvents),
+    buildMinionEvents(filterByKind(records, 'minion')),
+    filterByKind(records, 'pillar').flatMap(buildPillarEvents),
   ];
   return (startsWithPillar(outcome) ? events.reverse() : events).flat();
 }
 
-function startsWithPillar({ records: [first] }: Pick<Outcome, 'records'>): boolean {
+function startsWithPillar({ records: [first] }: Pick<ChangeOutcome, 'records'>): boolean {
   return first?.kind === 'pillar';
 }
 
 function buildPillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[] {
-  if (after === undefined) return before === undefined ? [] : [pillarEvent('pillar.deleted', before)];
-  if (before === undefined) return [pillarEvent('pillar.created', after)];
+  if (after === undefined) return before === undefined ? [] : [buildPillarEvent('pillar.deleted', before)];
+  if (before === undefined) return [buildPillarEvent('pillar.created', after)];
   if (isRestored || (before.name === after.name && before.pillarenv === after.pillarenv))
-    return [pillarEvent('pillar.updated', after)];
-  return [pillarMovedEvent(before.name === after.name ? 'pillar.moved' : 'pillar.renamed', after, before)];
+    return [buildPillarEvent('pillar.updated', after)];
+  return [
+    buildPillarMovedEvent(before.name === after.name ? 'pillar.moved' : 'pillar.renamed', after, before),
+  ];
 }
 
 /**
@@ -56,12 +63,12 @@ function buildPillarEvents({ before, after, isRestored }: PillarChange): OutboxD
 function buildMinionEvents(minions: readonly MinionChange[]): OutboxDraft[] {
   const deletion = minions.find(({ after }) => after === undefined);
   const moved = minions.find(({ after }) => after !== undefined && after.id === deletion?.before?.id)?.after;
-  if (moved && deletion?.before) return [minionMovedEvent(moved, deletion.before.master)];
+  if (moved && deletion?.before) return [buildMinionMovedEvent(moved, deletion.before.master)];
   const deleteEvents = deletion?.before
-    ? [minionEvent('minion.deleted', deletion.before, deletion.facts)]
+    ? [buildMinionEvent('minion.deleted', deletion.before, deletion.facts)]
     : [];
   const writeEvents = minions.flatMap(({ before, after, facts }) =>
-    after ? minionEvent(before ? 'minion.updated' : 'minion.registered', after, facts) : [],
+    after ? buildMinionEvent(before ? 'minion.updated' : 'minion.registered', after, facts) : [],
   );
   return [...deleteEvents, ...writeEvents];
 }

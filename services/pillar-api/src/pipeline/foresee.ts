@@ -1,9 +1,14 @@
 import { ColonnadeError, collectionEnv } from '@colonnade/contracts';
-import { checkProtectedRules, findHits } from '@colonnade/estate-store';
+import { checkProtectedRules, findProtectionHits } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
-import { type Fault, type Outcome, ofKind, type RecordChange } from '../estate/pipeline-types.ts';
-import { keyOf } from '../minions/reach.ts';
-import { receivedSides } from './records.ts';
+import {
+  type ChangeOutcome,
+  type ChangeProblem,
+  filterByKind,
+  type RecordChange,
+} from '../estate/pipeline-types.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { listMinionFacingPillars } from './records.ts';
 
 /**
  * Predicts which protections would hold or forbid a change. Unlike a trial write, this does not block other writers.
@@ -11,24 +16,26 @@ import { receivedSides } from './records.ts';
 export async function predictHolds(
   store: Estate['store'],
   records: readonly RecordChange[],
-): Promise<Pick<Outcome, 'held' | 'faults'>> {
+): Promise<Pick<ChangeOutcome, 'held' | 'faults'>> {
   const protections = records.length === 0 ? [] : await store.listProtections();
   if (protections.length === 0) return { held: [], faults: [] };
-  const changed = ofKind(records, 'collection');
+  const changed = filterByKind(records, 'collection');
   const stored = changed.length === 0 ? [] : await store.listCollections();
   const collections = new Map(stored.map((collection) => [collection.id, collection]));
   for (const { id, after } of changed)
     if (after === undefined) collections.delete(id);
     else collections.set(id, after);
   // An import may write a minion twice: once itself, and once for its memberships by rule.
-  const minions = Map.groupBy(ofKind(records, 'minion'), ({ master = '', id }) => keyOf({ master, id }));
-  const schemas = ofKind(records, 'schema').map(({ before, after }) => after ?? before);
+  const minions = Map.groupBy(filterByKind(records, 'minion'), ({ master = '', id }) =>
+    formatMinionKey({ master, id }),
+  );
+  const schemas = filterByKind(records, 'schema').map(({ before, after }) => after ?? before);
   const schemaScopes = schemas.map((schema) =>
     schema?.collectionId === undefined ? 'base' : collectionEnv(schema.collectionId),
   );
   const touched = {
     scopes: new Set([
-      ...receivedSides(ofKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
+      ...listMinionFacingPillars(filterByKind(records, 'pillar')).map(({ pillarenv }) => pillarenv),
       ...schemaScopes,
     ]),
     collections: changed.length === 0 ? undefined : ([stored, [...collections.values()]] as const),
@@ -50,11 +57,11 @@ export async function predictHolds(
       return toProblem(new ColonnadeError('conflict', `${reason}. ${steps}`), 'deletion');
     });
   return {
-    held: (await findHits(protections, touched, store)).map(({ protection }) => protection),
+    held: (await findProtectionHits(protections, touched, store)).map(({ protection }) => protection),
     faults: problems,
   };
 }
 
-function toProblem(error: ColonnadeError, check: Fault['check'] = 'protection'): Fault {
+function toProblem(error: ColonnadeError, check: ChangeProblem['check'] = 'protection'): ChangeProblem {
   return { check, isRefused: true, detail: error.message, error };
 }

@@ -3,64 +3,68 @@ import type { EstateStore, MinionRecord, Mutation, OutboxDraft } from '@colonnad
 import {
   AUTO_ENV,
   type CollectionTree,
-  grainPathsIn,
-  grainsOf,
+  getInventoryGrains,
+  listPillarGrainPaths,
   pickGrains,
   resolveScopes,
 } from '@colonnade/merge';
 import { valuesEqual } from '@colonnade/value';
-import { GRAINS } from '../effects/graph.ts';
-import { inPieces } from '../effects/pieces.ts';
+import { GRAINS_TARGET } from '../effects/graph.ts';
+import { batchKeys } from '../effects/pieces.ts';
 import { hasOutlines } from '../effects/reference-cache.ts';
 import { indexCollections } from '../estate/collection-index.ts';
-import { minionEvent } from '../estate/estate-events.ts';
-import type { Outcome } from '../estate/pipeline-types.ts';
-import { keyOf } from '../minions/reach.ts';
-import { basisOfGrains } from './claims.ts';
-import type { EffectParts } from './compare.ts';
+import { buildMinionEvent } from '../estate/estate-events.ts';
+import type { ChangeOutcome } from '../estate/pipeline-types.ts';
+import { formatMinionKey } from '../minions/reach.ts';
+import { computeGrainsBasis } from './claims.ts';
+import type { EffectDeps } from './compare.ts';
 
-type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections' | 'getMaster'>;
+type Store = EffectDeps['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections' | 'getMaster'>;
 
 /**
  * Finds inventories that change a grain referenced by one of their minion's pillars. Protections apply to these
  * inventories, and their minions get a `minion.updated` event so that hooks and subscribers refresh them.
  */
 export async function completeGrains(
-  deps: EffectParts & { store: Store },
+  deps: EffectDeps & { store: Store },
   mutations: readonly Mutation[],
-): Promise<Pick<Outcome, 'mutations' | 'events' | 'basis'>> {
+): Promise<Pick<ChangeOutcome, 'mutations' | 'events' | 'basis'>> {
   const { store, references } = deps;
   const inventories = new Map(
     mutations.flatMap((mutation) =>
-      mutation.kind === 'inventory.put' ? [[keyOf(mutation.record), mutation.record]] : [],
+      mutation.kind === 'inventory.put' ? [[formatMinionKey(mutation.record), mutation.record]] : [],
     ),
   );
-  if (inventories.size === 0 || !(await hasOutlines(store)) || !(await references()).referrers.has(GRAINS))
+  if (
+    inventories.size === 0 ||
+    !(await hasOutlines(store)) ||
+    !(await references()).referrers.has(GRAINS_TARGET)
+  )
     return { mutations, events: [] };
   const clock = await deps.clock.read();
   const readPaths = createPathReader(store);
   const changed = new Map<string, MinionRecord>();
   const events: OutboxDraft[] = [];
-  for await (const keys of inPieces(inventories.keys())) {
+  for await (const keys of batchKeys(inventories.keys())) {
     const stored = await store.pickInventories(keys);
     for (const [key, minion] of await store.pickMinions(keys)) {
-      const [before, after] = [grainsOf(stored.get(key)), grainsOf(inventories.get(key))];
+      const [before, after] = [getInventoryGrains(stored.get(key)), getInventoryGrains(inventories.get(key))];
       if (minion === undefined || valuesEqual(before, after)) continue;
       const paths = await readPaths(minion);
       if (valuesEqual(pickGrains(before, paths), pickGrains(after, paths))) continue;
       changed.set(key, minion);
       events.push(
-        minionEvent('minion.updated', minion, decodeTree(zInventoryFacts, inventories.get(key)?.facts)),
+        buildMinionEvent('minion.updated', minion, decodeTree(zInventoryFacts, inventories.get(key)?.facts)),
       );
     }
   }
   const markIfChanged = (mutation: Mutation): Mutation =>
-    mutation.kind === 'inventory.put' && changed.has(keyOf(mutation.record))
+    mutation.kind === 'inventory.put' && changed.has(formatMinionKey(mutation.record))
       ? { ...mutation, isHarmless: false }
       : mutation;
   const toScopes = (minions: Iterable<{ master: string; id: string }>) =>
     Array.from(minions, ({ master, id }) => minionEnv(id, master));
-  const basis = basisOfGrains(clock, toScopes(inventories.values()), toScopes(changed.values()));
+  const basis = computeGrainsBasis(clock, toScopes(inventories.values()), toScopes(changed.values()));
   return { mutations: mutations.map(markIfChanged), events, basis };
 }
 
@@ -79,7 +83,7 @@ function createPathReader(store: Store) {
     for (const scope of new Set(scopes).difference(byScope))
       byScope.set(
         scope,
-        (await store.pickPillars({ pillarenv: [scope], hasOutline: true })).flatMap(grainPathsIn),
+        (await store.pickPillars({ pillarenv: [scope], hasOutline: true })).flatMap(listPillarGrainPaths),
       );
     return scopes.flatMap((scope) => byScope.get(scope) ?? []);
   };

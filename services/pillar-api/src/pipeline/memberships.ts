@@ -1,21 +1,30 @@
 import { decodeTree, type InventoryFacts, zInventoryFacts } from '@colonnade/contracts';
-import { joinMemberships, type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
-import { minionKeyOf, mutateCollections, mutateMinions } from '../effects/mutated.ts';
-import { inPieces } from '../effects/pieces.ts';
+import {
+  getExplicitCollections,
+  joinMemberships,
+  type MinionRecord,
+  type Mutation,
+} from '@colonnade/estate-store';
+import { computeCollectionChanges, computeMinionChanges, getMutatedMinionKey } from '../effects/mutated.ts';
+import { batchKeys } from '../effects/pieces.ts';
 import { readMinions } from '../effects/read-change.ts';
 import { indexCollections } from '../estate/collection-index.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, MinionChange, Outcome } from '../estate/pipeline-types.ts';
+import type { ChangeOutcome, ChangeRequest, MinionChange } from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
-import { readConcerned, sortedList, type WithFacts } from '../minions/membership/candidates.ts';
-import { rulingOf } from '../minions/membership/ruling.ts';
-import { isChange, matchRules, writeRuled } from '../minions/membership/settle.ts';
-import { keyOf } from '../minions/reach.ts';
+import {
+  type MinionWithFacts,
+  readAffectedMinions,
+  toSortedCollections,
+} from '../minions/membership/candidates.ts';
+import { getRuleSet } from '../minions/membership/ruling.ts';
+import { buildMembershipWrite, changesMemberships, matchRules } from '../minions/membership/settle.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 import { deletesCollection } from './stage.ts';
 
 type Store = Estate['store'];
 
-type CompletedMemberships = Pick<Outcome, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
+type CompletedMemberships = Pick<ChangeOutcome, 'mutations' | 'ruled' | 'matchedAt' | 'matches'> & {
   minions?: Map<string, MinionChange>;
 };
 
@@ -31,58 +40,58 @@ function canChangeMemberships({ kind }: Mutation): boolean {
 export async function completeMemberships(
   store: Store,
   mutations: readonly Mutation[],
-  { bulk, proposal, showsMatches = false }: Pick<Change, 'bulk' | 'proposal' | 'showsMatches'>,
+  { bulk, proposal, showsMatches = false }: Pick<ChangeRequest, 'bulk' | 'proposal' | 'showsMatches'>,
 ): Promise<CompletedMemberships> {
-  const unchanged = { mutations, ruled: writeRuled([]) };
+  const unchanged = { mutations, ruled: buildMembershipWrite([]) };
   if (!mutations.some(canChangeMemberships)) return unchanged;
   // Only a bulk change can delete a collection along with its rule. Otherwise the store refuses while the collection
   // has members.
   if (!bulk && mutations.some(deletesCollection)) return unchanged;
   const storedCollections = await store.listCollections();
   const before = indexCollections(storedCollections).collections;
-  const after = mutateCollections(mutations, before);
+  const after = computeCollectionChanges(mutations, before);
   const changedRules = new Map(
     [...after].filter(([id, collection]) => before.get(id)?.rule !== collection?.rule),
   );
-  const ruleSet = rulingOf(
-    changedRules.size === 0 ? storedCollections : sortedList(new Map([...before, ...changedRules])),
+  const ruleSet = getRuleSet(
+    changedRules.size === 0 ? storedCollections : toSortedCollections(new Map([...before, ...changedRules])),
   );
   if (bulk && changedRules.size === 0 && !ruleSet.hasRules) return unchanged;
   const matchedAt = changedRules.size === 0 ? undefined : (await readChanges(store)).clock;
 
   const { stored, written, factsOf } = await readMutatedMinions(store, mutations);
-  const matches: NonNullable<Outcome['matches']>[number][] = [];
+  const matches: NonNullable<ChangeOutcome['matches']>[number][] = [];
   const changes: ReturnType<typeof matchRules>[] = [];
-  const match = (candidate: WithFacts) => {
+  const match = (candidate: MinionWithFacts) => {
     const matched = matchRules(candidate, ruleSet);
     if (showsMatches)
       matches.push({ minion: matched.minion, held: matched.held, collections: matched.collections });
-    if (isChange(matched)) changes.push(matched);
+    if (changesMemberships(matched)) changes.push(matched);
   };
   for (const [key, minion] of new Map([...stored, ...written]))
     if (minion !== undefined) match({ minion, facts: factsOf.get(key) });
-  for await (const candidate of readConcerned(store, showsMatches ? after : changedRules))
-    if (!stored.has(keyOf(candidate.minion))) match(candidate);
-  if (bulk) return { ...unchanged, matchedAt, ruled: writeRuled(changes) };
+  for await (const candidate of readAffectedMinions(store, showsMatches ? after : changedRules))
+    if (!stored.has(formatMinionKey(candidate.minion))) match(candidate);
+  if (bulk) return { ...unchanged, matchedAt, ruled: buildMembershipWrite(changes) };
 
-  const byRule = new Map(changes.map(({ minion, collections }) => [keyOf(minion), collections]));
+  const byRule = new Map(changes.map(({ minion, collections }) => [formatMinionKey(minion), collections]));
   const complete = (mutation: Mutation): Mutation => {
     if (mutation.kind === 'minion.put')
-      return { ...mutation, byRule: byRule.get(keyOf(mutation.record)) ?? mutation.byRule };
+      return { ...mutation, byRule: byRule.get(formatMinionKey(mutation.record)) ?? mutation.byRule };
     if (mutation.kind !== 'inventory.put') return mutation;
-    const key = keyOf(mutation.record);
+    const key = formatMinionKey(mutation.record);
     return { ...mutation, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
   const minions = [...written].map(([key, minion]): [string, MinionChange] => {
     const [ruleCollections, facts] = [byRule.get(key), factsOf.get(key)];
     const { byRule: _, ...rest } = minion ?? {};
     const joined = minion &&
-      ruleCollections && { ...rest, ...joinMemberships(namedCollections(minion), ruleCollections) };
+      ruleCollections && { ...rest, ...joinMemberships(getExplicitCollections(minion), ruleCollections) };
     return [key, { before: stored.get(key), after: (joined as MinionRecord | undefined) ?? minion, facts }];
   });
-  const ruled = writeRuled(changes.filter(({ minion }) => !written.has(keyOf(minion))));
+  const ruled = buildMembershipWrite(changes.filter(({ minion }) => !written.has(formatMinionKey(minion))));
   // A proposal's stored events list the memberships as they were when it was created.
-  if (proposal !== undefined) ruled.events = writeRuled(changes).events;
+  if (proposal !== undefined) ruled.events = buildMembershipWrite(changes).events;
   return { mutations: mutations.map(complete), ruled, matchedAt, matches, minions: new Map(minions) };
 }
 
@@ -92,9 +101,9 @@ function computeWrittenMinions(
   stored: ReadonlyMap<string, MinionRecord | undefined>,
 ) {
   const records = mutations.flatMap((mutation) => (mutation.kind === 'minion.put' ? mutation.record : []));
-  const registrars = new Map(records.map((record) => [keyOf(record), record.registeredBy]));
+  const registrars = new Map(records.map((record) => [formatMinionKey(record), record.registeredBy]));
   const written = new Map<string, MinionRecord | undefined>();
-  for (const [key, minion] of mutateMinions(mutations, stored))
+  for (const [key, minion] of computeMinionChanges(mutations, stored))
     written.set(key, minion && { ...minion, registeredBy: registrars.get(key) ?? '', tick: 0 });
   return written;
 }
@@ -103,17 +112,17 @@ function computeWrittenMinions(
 async function readMutatedMinions(store: Store, mutations: readonly Mutation[]) {
   const inventories = new Map(
     mutations.flatMap((mutation) =>
-      mutation.kind === 'inventory.put' ? [[keyOf(mutation.record), mutation.record]] : [],
+      mutation.kind === 'inventory.put' ? [[formatMinionKey(mutation.record), mutation.record]] : [],
     ),
   );
   const keys = new Set([
-    ...mutations.flatMap((mutation) => minionKeyOf(mutation) ?? []),
+    ...mutations.flatMap((mutation) => getMutatedMinionKey(mutation) ?? []),
     ...inventories.keys(),
   ]);
   const stored = (await readMinions(store, keys)) as Map<string, MinionRecord | undefined>;
   const factsByKey = new Map<string, InventoryFacts>();
   for (const [key, { facts }] of inventories) factsByKey.set(key, decodeTree(zInventoryFacts, facts));
-  for await (const batch of inPieces(keys.difference(inventories)))
+  for await (const batch of batchKeys(keys.difference(inventories)))
     for (const [key, inventory] of await store.pickInventories(batch))
       if (inventory !== undefined) factsByKey.set(key, decodeTree(zInventoryFacts, inventory.facts));
   return { stored, written: computeWrittenMinions(mutations, stored), factsOf: factsByKey };

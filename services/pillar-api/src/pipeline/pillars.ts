@@ -1,5 +1,5 @@
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
-import { pidOf } from '../effects/mutated.ts';
+import { getExistingPid } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readOwnPillars } from '../generated/find.ts';
 import { isGenerated } from '../generated/slots.ts';
@@ -14,15 +14,17 @@ export async function completeDeletions(
   const minion = mutations.find((mutation) => mutation.kind === 'minion.delete');
   if (minion === undefined) return mutations;
   // A move reports its deleted pillars before its moved ones.
-  const index = mutations.findIndex((mutation) => mutation === minion || pidOf(mutation) !== undefined);
-  const mutatedPids = new Set(mutations.map(pidOf));
+  const index = mutations.findIndex(
+    (mutation) => mutation === minion || getExistingPid(mutation) !== undefined,
+  );
+  const mutatedPids = new Set(mutations.map(getExistingPid));
   const leftovers = (await readOwnPillars(store, minion)).filter(
     (pillar) => isGenerated(pillar) && !mutatedPids.has(pillar.pid),
   );
-  return mutations.toSpliced(index, 0, ...leftovers.map(deletionOf));
+  return mutations.toSpliced(index, 0, ...leftovers.map(toPillarDeletion));
 }
 
 /** Deletes whichever version is current, because the generator may renew a value at any time. */
-export function deletionOf({ pid }: PillarRecord): Mutation {
+export function toPillarDeletion({ pid }: PillarRecord): Mutation {
   return { kind: 'pillar.delete', pid, expectTick: undefined };
 }

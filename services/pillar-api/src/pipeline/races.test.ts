@@ -10,15 +10,20 @@ import {
 import { type EstateStore, HeldError, type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { rightsOf } from '../auth/authenticate.ts';
+import { computeRights } from '../auth/authenticate.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
-import { actorNamed, type Change, type Door, type Outcome } from '../estate/pipeline-types.ts';
+import {
+  type ChangeOutcome,
+  type ChangeRequest,
+  createNamedActor,
+  type EntryPoint,
+} from '../estate/pipeline-types.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { draftSchema } from '../estate/schema-form.ts';
-import { createSchemas } from '../schemas/schemas.ts';
+import { createSchemaEngine } from '../schemas/schemas.ts';
 import { createEstate } from './submit.ts';
 
-const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
+const schemas = createSchemaEngine({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
 const resources = new AsyncDisposableStack();
 resources.use(schemas);
 after(() => resources.disposeAsync());
@@ -27,9 +32,9 @@ const realStore = resources.use(
   await openSqliteStore({ path: `${resources.use(await tempDir('races')).path}/estate.sqlite` }),
 );
 
-const buildChange = (entryPoint: Door, ...mutations: Mutation[]): Change => ({
+const buildChange = (entryPoint: EntryPoint, ...mutations: Mutation[]): ChangeRequest => ({
   door: entryPoint,
-  actor: actorNamed('ann'),
+  actor: createNamedActor('ann'),
   mutations,
 });
 
@@ -40,7 +45,7 @@ const pids = new Set<string>();
 const schemaIds = new Set<string>();
 
 /** The scope is `base`, the collection `web`, or a minion. A value with a marker becomes an outline. */
-function create(scope: string, name: string, plain: unknown): Change {
+function create(scope: string, name: string, plain: unknown): ChangeRequest {
   const target = { base: rootTarget, web: collectionTarget('web', 'ann') }[scope] ?? minionTarget(scope, 'm');
   const isSecret = JSON.stringify(plain).includes('"!');
   const value = isSecret
@@ -53,7 +58,12 @@ function create(scope: string, name: string, plain: unknown): Change {
 
 const remove = (pid: string) => buildChange('pillar', { kind: 'pillar.delete', pid, expectTick: undefined });
 
-function putMinion(entryPoint: Door, id: string, collections: string[], expect?: 'absent'): Change {
+function putMinion(
+  entryPoint: EntryPoint,
+  id: string,
+  collections: string[],
+  expect?: 'absent',
+): ChangeRequest {
   return buildChange(entryPoint, {
     kind: 'minion.put',
     expect,
@@ -61,7 +71,7 @@ function putMinion(entryPoint: Door, id: string, collections: string[], expect?:
   });
 }
 
-function requireInteger(name: string, collectionId?: string): Change {
+function requireInteger(name: string, collectionId?: string): ChangeRequest {
   const record = draftSchema({ collectionId, name }, { schema: fromPlain({ type: 'integer' }) });
   schemaIds.add(record.id);
   return buildChange('schema', { kind: 'schema.put', expect: 'absent', record });
@@ -71,7 +81,7 @@ function requireInteger(name: string, collectionId?: string): Change {
  * Opens an estate with the empty collection `web` and the minions `a` and `b`. `calls` records the store methods that
  * are called.
  */
-async function openEstate(...changes: Change[]) {
+async function openEstate(...changes: ChangeRequest[]) {
   const calls: string[] = [];
   const store = new Proxy({} as EstateStore, {
     get: (_, name: keyof EstateStore) => {
@@ -127,7 +137,10 @@ async function emptyStore(): Promise<void> {
 const refTo = (path: string) => ({ host: { '!ref': path } });
 const DB = create('base', 'db', { host: 'db-1' });
 
-const RACE_CASES: Record<string, { given: Change[]; rivals: [Change, Change]; reason: string }> = {
+const RACE_CASES: Record<
+  string,
+  { given: ChangeRequest[]; rivals: [ChangeRequest, ChangeRequest]; reason: string }
+> = {
   'a new reference, and the deletion of its target': {
     given: [DB],
     rivals: [create('base', 'app', refTo('db:host')), remove('base/db')],
@@ -281,14 +294,14 @@ test('the deletion hooks run once, even if they write a pillar and the change st
   const hooks = t.mock.method(lifecycle, 'beforeDeletion', async () => {
     await estate.submit(create('base', `drained-${hooks.mock.callCount()}`, true));
   });
-  const principal = { sub: 'ann', ...rightsOf({ roles: ['editor'], scopedRoles: [] }, realStore) };
-  const request = { principal } as NonNullable<Change['actor']['request']>;
+  const principal = { sub: 'ann', ...computeRights({ roles: ['editor'], scopedRoles: [] }, realStore) };
+  const request = { principal } as NonNullable<ChangeRequest['actor']['request']>;
   await estate.submit(async () => {
     const since = (await readChanges(realStore)).clock.tick;
     const ending = { mutations: [{ kind: 'scope.requireUnchanged', pillarenv: 'base', since }] } as const;
     return {
       ...buildChange('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
-      actor: { ...actorNamed('ann'), request },
+      actor: { ...createNamedActor('ann'), request },
       events: [{ type: 'minion.deleted', subject: '/masters/m/minions/a', data: null }],
       proposal: { ending },
     };
@@ -359,7 +372,7 @@ test('many valid but conflicting changes take turns, and all succeed', async () 
   await Promise.all(changes.map((change) => estate.submit(change)));
 });
 
-function sendGrains(id: string, grains: object, expect?: 'absent'): Change {
+function sendGrains(id: string, grains: object, expect?: 'absent'): ChangeRequest {
   const record = { master: 'm', id, facts: fromPlain({ properties: { grains } }) };
   return buildChange('inventory', { kind: 'inventory.put', expect, record });
 }
@@ -368,7 +381,7 @@ const SITE = [
   sendGrains('a', { site: 'fra' }, 'absent'),
   create('base', 'lb', refTo('colonnade:grains:site')),
 ];
-const summarizeRefresh = ({ mutations, events }: Outcome) => ({
+const summarizeRefresh = ({ mutations, events }: ChangeOutcome) => ({
   isHarmless: mutations.every((mutation) => mutation.kind === 'inventory.put' && mutation.isHarmless),
   events: events.map(({ type }) => type),
 });
@@ -425,7 +438,7 @@ test('an inventory cannot overlap with an approved rule and steer it to a protec
     ...buildChange('rule', { kind: 'collection.rule', id: 'web', expect: undefined, rule }),
     proposal: { passes: [{ id: 'all', tick: clock.tick }] },
   };
-  const check = async (change: Change) => ({ ...change, previewed: await estate.preview(change) });
+  const check = async (change: ChangeRequest) => ({ ...change, previewed: await estate.preview(change) });
   try {
     const overtaken = await check(approved);
     await estate.submit(report('Canary', 'absent'));

@@ -1,7 +1,7 @@
 // Turns mutations into the before and after of each record, which is what the rest of the pipeline reads.
 import {
   type CollectionRecord,
-  deferredOf,
+  getDeferredStep,
   type MinionRecord,
   type Mutation,
   type PillarDraft,
@@ -9,28 +9,28 @@ import {
   type TaskRecord,
 } from '@colonnade/estate-store';
 import {
-  collectionAfter,
-  minionAfter,
-  pillarAfter,
+  computeCollectionAfter,
+  computeMinionAfter,
+  computePillarAfter,
+  getWrittenPid,
   reachesMinions,
-  writtenPidOf,
 } from '../effects/mutated.ts';
-import { inPieces } from '../effects/pieces.ts';
-import { readMinions, readStored } from '../effects/read-change.ts';
-import type { Bookkeeping, Estate } from '../estate/estate.ts';
+import { batchKeys } from '../effects/pieces.ts';
+import { readMinions, readStoredPillars } from '../effects/read-change.ts';
+import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import type {
-  Change,
+  ChangeRequest,
   MinionChange,
   PillarChange,
   RecordChange,
   StoredRecord,
 } from '../estate/pipeline-types.ts';
-import { keyOf } from '../minions/reach.ts';
+import { formatMinionKey } from '../minions/reach.ts';
 
 type Store = Estate['store'];
 
 /** Records that have already been read. `pillars` is keyed by pid and replaces the store, and `minions` by `master/id`. */
-type PreloadedRecords = Pick<Change, 'known'> & {
+type PreloadedRecords = Pick<ChangeRequest, 'known'> & {
   pillars?: ReadonlyMap<string, PillarRecord | undefined>;
   minions?: ReadonlyMap<string, MinionChange> | undefined;
 };
@@ -54,34 +54,35 @@ export async function compareRecords(
 ): Promise<RecordChange[]> {
   const pillars =
     preloaded.pillars ??
-    (await readStored(
+    (await readStoredPillars(
       store,
       mutations,
       known.filter((record) => 'pid' in record),
     ));
   const inventories = new Map(
-    known.filter((record) => 'facts' in record).map((inventory) => [keyOf(inventory), inventory]),
+    known.filter((record) => 'facts' in record).map((inventory) => [formatMinionKey(inventory), inventory]),
   );
   const listUnreadKeys = (kind: string, loaded: ReadonlyMap<string, unknown>) =>
     mutations
       .filter(
         (mutation) => mutation.kind.startsWith(kind) && mutation.kind !== 'minion.ruled' && !isNew(mutation),
       )
-      .map((mutation) => keyOf(getRecordRef(mutation) as MinionRecord))
+      .map((mutation) => formatMinionKey(getRecordRef(mutation) as MinionRecord))
       .filter((key) => !loaded.has(key));
   const [minionKeys, inventoryKeys] = [
     listUnreadKeys('minion.', minions),
     listUnreadKeys('inventory.', inventories),
   ];
   const storedMinions = await readMinions(store, minionKeys);
-  for await (const keys of inPieces(inventoryKeys))
+  for await (const keys of batchKeys(inventoryKeys))
     for (const [key, inventory] of await store.pickInventories(keys))
       if (inventory) inventories.set(key, inventory);
 
   async function readBefore({ kind, id, master = '' }: RecordChange): Promise<StoredRecord | undefined> {
     if (kind === 'pillar') return pillars.get(id);
-    if (kind === 'minion') return storedMinions.get(keyOf({ master, id })) as MinionRecord | undefined;
-    if (kind === 'inventory') return inventories.get(keyOf({ master, id }));
+    if (kind === 'minion')
+      return storedMinions.get(formatMinionKey({ master, id })) as MinionRecord | undefined;
+    if (kind === 'inventory') return inventories.get(formatMinionKey({ master, id }));
     return kind === 'history' || kind === 'authority' ? undefined : await store[GETTERS[kind]](id);
   }
 
@@ -89,7 +90,8 @@ export async function compareRecords(
   for (const mutation of mutations) {
     const asNew = compareRecord(mutation, undefined);
     if (asNew === undefined) continue;
-    const completed = asNew.kind === 'minion' && minions.get(keyOf(getRecordRef(mutation) as MinionRecord));
+    const completed =
+      asNew.kind === 'minion' && minions.get(formatMinionKey(getRecordRef(mutation) as MinionRecord));
     const record = isNew(mutation) ? asNew : compareRecord(mutation, await readBefore(asNew));
     records.push({ ...record, ...completed } as RecordChange);
   }
@@ -117,7 +119,7 @@ export function compareRecord(
         isRestored: mutation.kind === 'pillar.restore',
         isPurged: mutation.kind === 'pillar.purge',
       };
-      const after = pillarAfter(mutation, before);
+      const after = computePillarAfter(mutation, before);
       const purgesHistory = 'purgesHistory' in mutation && mutation.purgesHistory;
       return {
         kind: 'pillar',
@@ -126,7 +128,7 @@ export function compareRecord(
         after,
         ...flags,
         purgesHistory,
-        deferred: deferredOf(mutation),
+        deferred: getDeferredStep(mutation),
       };
     }
     case 'pillar.purgeHistory':
@@ -137,7 +139,7 @@ export function compareRecord(
         kind: 'minion',
         ...ref,
         before,
-        after: { ...mutation.record, ...minionAfter(mutation, before), tick: 0 },
+        after: { ...mutation.record, ...computeMinionAfter(mutation, before), tick: 0 },
       };
     }
     case 'collection.put':
@@ -145,7 +147,7 @@ export function compareRecord(
     case 'collection.delete': {
       const before = stored as CollectionRecord | undefined;
       const isRule = mutation.kind === 'collection.rule';
-      return { kind: 'collection', ...ref, before, after: collectionAfter(mutation, before), isRule };
+      return { kind: 'collection', ...ref, before, after: computeCollectionAfter(mutation, before), isRule };
     }
     case 'task.setState': {
       const before = stored as TaskRecord | undefined;
@@ -166,7 +168,7 @@ export function compareRecord(
     default: {
       // The rest put or delete a whole record.
       mutation.kind satisfies
-        | Bookkeeping['kind']
+        | BookkeepingMutation['kind']
         | `${keyof typeof GETTERS | 'minion' | 'inventory'}.${'put' | 'create' | 'copy' | 'delete'}`;
       const [kind = ''] = mutation.kind.split('.');
       if (!(kind in GETTERS) && kind !== 'minion' && kind !== 'inventory') return undefined;
@@ -181,7 +183,7 @@ export function compareRecord(
 }
 
 /** Returns the before and after of the pillars that users wrote for minions, outside a task. */
-export function receivedSides(pillars: readonly PillarChange[]): PillarDraft[] {
+export function listMinionFacingPillars(pillars: readonly PillarChange[]): PillarDraft[] {
   return pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat()).filter(reachesMinions);
 }
 
@@ -192,7 +194,7 @@ export function movesMinions(records: readonly RecordChange[]): boolean {
 
 function getRecordRef(mutation: Mutation): Pick<RecordChange, 'id' | 'master'> {
   const { id = '', master } = ('record' in mutation ? mutation.record : mutation) as Partial<MinionRecord>;
-  return { id: writtenPidOf(mutation) ?? id, master };
+  return { id: getWrittenPid(mutation) ?? id, master };
 }
 
 function isNew(mutation: Mutation): boolean {

@@ -1,32 +1,32 @@
 // Serializes inventories and approved rules. If they could overlap, each would be checked without the other, and
 // together they could put a protected minion in a collection without anyone's approval.
 import { minionEnv } from '@colonnade/contracts';
-import type { Basis } from '@colonnade/estate-store';
+import type { WriteBasis } from '@colonnade/estate-store';
 import { valuesEqual } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
-import type { Change } from '../estate/pipeline-types.ts';
-import { basisOfInventory, basisOfRule } from './claims.ts';
-import type { KnownClock } from './clock.ts';
-import { DOORS } from './doors.ts';
+import type { ChangeRequest } from '../estate/pipeline-types.ts';
+import { computeInventoryBasis, computeRuleBasis } from './claims.ts';
+import type { ClockCache } from './clock.ts';
+import { ENTRY_POINTS } from './doors.ts';
 
 /** Call this before reading the rules and inventories. A proposal needs the result only if it does change a rule. */
 export async function readRuleBasis(
-  { store, clock }: { store: Estate['store']; clock: Pick<KnownClock, 'read'> },
-  { door, proposal, mutations }: Change,
-): Promise<Basis | undefined> {
+  { store, clock }: { store: Estate['store']; clock: Pick<ClockCache, 'read'> },
+  { door, proposal, mutations }: ChangeRequest,
+): Promise<WriteBasis | undefined> {
   if (proposal !== undefined)
     return mutations.some(({ kind }) => kind.startsWith('collection.'))
-      ? basisOfRule(await clock.read())
+      ? computeRuleBasis(await clock.read())
       : undefined;
   // Through any other door, a protection holds every inventory of its minions.
-  const inventoryPut = DOORS[door].passesHarmless
+  const inventoryPut = ENTRY_POINTS[door].passesHarmless
     ? mutations.find((mutation) => mutation.kind === 'inventory.put')
     : undefined;
   if (inventoryPut === undefined || (await store.listProtections()).length === 0) return undefined;
   const { master, id, facts } = inventoryPut.record;
   const currentClock = await clock.read();
   const stored = await store.getInventory(master, id);
-  return basisOfInventory(
+  return computeInventoryBasis(
     currentClock,
     minionEnv(id, master),
     stored === undefined || !valuesEqual(stored.facts, facts),

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore, ImportChange, Mutation } from '@colonnade/estate-store';
-import type { Stage } from '../estate/pipeline-types.ts';
+import type { BulkStage } from '../estate/pipeline-types.ts';
 
-export function openStage(store: Pick<EstateStore, 'stageImport' | 'dropImport'>): Stage {
+export function openStage(store: Pick<EstateStore, 'stageImport' | 'dropImport'>): BulkStage {
   const id = randomUUID();
   let count = 0;
   return {

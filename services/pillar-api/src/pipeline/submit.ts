@@ -1,40 +1,40 @@
 // The pipeline for every change to the estate. Each step is in a file of its own.
 import type { WriteOutcome } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change, Gate, Outcome } from '../estate/pipeline-types.ts';
-import { type AnnounceParts, announce } from './announce.ts';
+import type { ApprovalGate, ChangeOutcome, ChangeRequest } from '../estate/pipeline-types.ts';
+import { type AfterCommitDeps, runAfterCommit } from './announce.ts';
 import { startAttempts } from './attempts.ts';
-import { requirePassed } from './checks/run.ts';
-import { createKnownClock } from './clock.ts';
+import { assertChecksPassed } from './checks/run.ts';
+import { createClockCache } from './clock.ts';
 import { writeBatch } from './commit.ts';
-import { checkMinions, checkRecord, checkRecords, evaluate, withRuled } from './evaluate.ts';
+import { checkMinions, checkRecord, checkRecords, evaluateChange, withRuleMemberships } from './evaluate.ts';
 import { predictHolds } from './foresee.ts';
-import { type PassParts, startPass, tryOut } from './pass.ts';
+import { createGatedCommit, type GatedCommitDeps, runTrialCommit } from './pass.ts';
 import { openStage } from './stage.ts';
-import { createTurns } from './turns.ts';
+import { createRetryLocks } from './turns.ts';
 
-type Deps = Omit<PassParts & AnnounceParts, 'clock'> & {
-  createGate(estate: Pick<Estate, 'store' | 'write'>): Gate;
+type Deps = Omit<GatedCommitDeps & AfterCommitDeps, 'clock'> & {
+  createGate(estate: Pick<Estate, 'store' | 'write'>): ApprovalGate;
   /** Describes a write for a caller who asked. It runs before the commit, because it compares both states. */
-  describeWrite(change: Change, outcome: Outcome): Promise<WriteOutcome | undefined>;
+  describeWrite(change: ChangeRequest, outcome: ChangeOutcome): Promise<WriteOutcome | undefined>;
   /** The maximum number of mutations in one store transaction. */
   maxMutations: number;
 };
 
 export function createEstate(baseDeps: Deps): Estate {
   const { store } = baseDeps;
-  const deps = { ...baseDeps, clock: createKnownClock(store), turns: createTurns() };
+  const deps = { ...baseDeps, clock: createClockCache(store), turns: createRetryLocks() };
 
   const submit: Estate['submit'] = async (changeSource) => {
     using attempts = startAttempts(deps, changeSource);
-    const gatedCommit = startPass(deps, gate);
+    const gatedCommit = createGatedCommit(deps, gate);
     let writeOutcome: WriteOutcome | undefined;
     for (;;) {
       const { change, isRepeat } = await attempts.next();
 
       // Complete the change, compare its records and the minions, and run the checks in checks/list.ts.
-      const outcome = await evaluate(deps, change, isRepeat);
-      requirePassed(outcome);
+      const outcome = await evaluateChange(deps, change, isRepeat);
+      assertChecksPassed(outcome);
       if (change.actor.onOutcome && !isRepeat) writeOutcome = await deps.describeWrite(change, outcome);
 
       // Get past the protections, ask the hooks, and commit. Start over if another write got in first.
@@ -43,12 +43,12 @@ export function createEstate(baseDeps: Deps): Estate {
 
       // Tell the caller, the jobs and the audit log.
       if (writeOutcome !== undefined && !result.replayed) change.actor.onOutcome?.(writeOutcome);
-      await announce(deps, estate, change, outcome);
+      await runAfterCommit(deps, estate, change, outcome);
       return { ...result, warnings: outcome.warnings.map(({ detail }) => detail) };
     }
   };
 
-  async function preview(change: Change): Promise<Outcome> {
+  async function preview(change: ChangeRequest): Promise<ChangeOutcome> {
     const checked = await checkRecords(deps, change);
     change.onRecords?.(checked);
     // Only the store can tell whether the records that a proposal touches have changed since it was made.
@@ -56,12 +56,15 @@ export function createEstate(baseDeps: Deps): Estate {
     const outcome = await checkMinions(deps, change, checked);
     if (trialHolds !== undefined) return { ...outcome, held: trialHolds };
     if (!change.showsEffects && !change.showsMatches) return outcome;
-    const { held, faults } = await predictHolds(store, withRuled(outcome).records);
+    const { held, faults } = await predictHolds(store, withRuleMemberships(outcome).records);
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
-  async function findHoldingProtections(change: Change, outcome: Outcome): Promise<Outcome['held']> {
-    const { protections } = await tryOut(store, change, outcome, {});
+  async function findHoldingProtections(
+    change: ChangeRequest,
+    outcome: ChangeOutcome,
+  ): Promise<ChangeOutcome['held']> {
+    const { protections } = await runTrialCommit(store, change, outcome, {});
     return (await store.listProtections()).filter(({ id }) => protections.includes(id));
   }
 

@@ -1,13 +1,13 @@
 import { rootTarget } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { kindOf, readDefinition } from '@colonnade/policies';
+import { getDefinitionKind, parsePolicyDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
-import { refuse } from '../estate/refuse.ts';
-import type { Schemas } from '../schemas/schemas.ts';
+import { createFieldError } from '../estate/refuse.ts';
+import type { SchemaEngine } from '../schemas/schemas.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'findPillar'>;
-  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'faultsOf'>;
   caller: string;
 };
 
@@ -16,25 +16,26 @@ type Deps = {
  * parameters must match its technique's schema if that technique is loaded.
  * @throws ColonnadeError `unprocessable`
  */
-export async function checkDefinition(
+export async function checkPolicyDefinition(
   { store, schemas, caller }: Deps,
   { name, value, isSecret }: { name: string; value: Value; isSecret: boolean },
 ): Promise<void> {
   if (isSecret) return rejectIfDefinition(name);
-  const definition = readDefinition(name, value);
-  if (typeof definition === 'string') throw refuse('value', `not a valid ${kindOf(name)}: ${definition}`);
+  const definition = parsePolicyDefinition(name, value);
+  if (typeof definition === 'string')
+    throw createFieldError('value', `not a valid ${getDefinitionKind(name)}: ${definition}`);
   if (definition?.kind === 'technique' && definition.parameters !== undefined) {
     await schemas.check(caller, definition.parameters);
   }
   if (definition?.kind !== 'directive') return;
   const { tgtType, tgtId, pillarenv } = rootTarget;
   const stored = await store.findPillar(tgtType, tgtId, `technique/${definition.technique}`, pillarenv);
-  const technique = stored && readDefinition(stored.name, stored.value);
+  const technique = stored && parsePolicyDefinition(stored.name, stored.value);
   if (typeof technique !== 'object' || technique.kind !== 'technique' || !technique.parameters) return;
   const violations = await schemas.faultsOf(caller, technique.parameters, definition.parameters ?? {});
   if (violations.length === 0) return;
   const list = violations.map(({ path, message }) => `${path} ${message}`.trim()).join('; ');
-  throw refuse('value.parameters', `do not fit the schema of the technique: ${list}`);
+  throw createFieldError('value.parameters', `do not fit the schema of the technique: ${list}`);
 }
 
 /**
@@ -42,7 +43,10 @@ export async function checkDefinition(
  * @throws ColonnadeError `unprocessable` if the name belongs to a definition
  */
 function rejectIfDefinition(name: string): void {
-  const kind = kindOf(name);
+  const kind = getDefinitionKind(name);
   if (kind === undefined) return;
-  throw refuse('is_secret', `a ${kind} cannot be a secret: let a parameter name a secret pillar instead`);
+  throw createFieldError(
+    'is_secret',
+    `a ${kind} cannot be a secret: let a parameter name a secret pillar instead`,
+  );
 }

@@ -1,5 +1,10 @@
 import type { Bus } from '@colonnade/bus';
-import { type Call, type Explained, hooksMinionPolicies, toColonnadeError } from '@colonnade/contracts';
+import {
+  type CallContext,
+  type ExplainResponse,
+  hooksMinionPolicies,
+  toColonnadeError,
+} from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { explainPolicies } from '@colonnade/policies';
 
@@ -7,7 +12,10 @@ import { explainPolicies } from '@colonnade/policies';
  * Adds the order of policies to an explanation. A merger cannot do this, because it never sees previewed or past
  * values.
  */
-export function withPolicies(explanation: Explained, { omit_values }: { omit_values: boolean }): Explained {
+export function withPolicies(
+  explanation: ExplainResponse,
+  { omit_values }: { omit_values: boolean },
+): ExplainResponse {
   if (omit_values || !explanation.pillarenv.split(',').includes('base')) return explanation;
   const policies = explainPolicies(explanation.keys);
   return policies === undefined ? explanation : { ...explanation, policies };
@@ -18,9 +26,13 @@ export function withPolicies(explanation: Explained, { omit_values }: { omit_val
  * still returned.
  */
 export async function withGeneration(
-  explanation: Explained,
-  { store, bus, call }: { store: Pick<EstateStore, 'getMaster'>; bus: Pick<Bus, 'request'>; call: Call },
-): Promise<Explained> {
+  explanation: ExplainResponse,
+  {
+    store,
+    bus,
+    call,
+  }: { store: Pick<EstateStore, 'getMaster'>; bus: Pick<Bus, 'request'>; call: CallContext },
+): Promise<ExplainResponse> {
   const { master, minion_id } = explanation;
   if ((await store.getMaster(master))?.serve !== 'generation') return explanation;
   const { generation } = await bus

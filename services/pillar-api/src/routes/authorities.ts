@@ -1,12 +1,12 @@
 import { type Authority, ColonnadeError } from '@colonnade/contracts';
-import { viewTime } from '../estate/view-fields.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
 import { findScopesOfAuthority, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
-import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** Routes for the certificate authorities in crypto-kms. Their keys never reach pillar-api. */
-export function authorityRoutes(deps: Parts): readonly Route[] {
+export function authorityRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, kms, generator } = deps;
   return [
     implement('POST /authorities', async ({ principal, body: { name, hosts = [], names = [] }, call }) => {
@@ -23,8 +23,12 @@ export function authorityRoutes(deps: Parts): readonly Route[] {
       return { body: toAuthorityView(created) };
     }),
     implement('GET /authorities', async ({ query, call }) => {
-      const { rows, next } = cutPage(await kms.listAuthorities(call), pageOptions(query), ({ name }) => name);
-      return { body: { items: rows.map(toAuthorityView), next_cursor: writeCursor(next) } };
+      const { rows, next } = slicePage(
+        await kms.listAuthorities(call),
+        parsePageOptions(query),
+        ({ name }) => name,
+      );
+      return { body: { items: rows.map(toAuthorityView), next_cursor: encodeCursor(next) } };
     }),
     implement('POST /authorities/:name/rotate', async ({ principal, actor, params: { name }, call }) => {
       const step = await requireRotatable(deps, name, call);
@@ -40,5 +44,5 @@ export function authorityRoutes(deps: Parts): readonly Route[] {
 }
 
 function toAuthorityView({ name, hosts, names, state, bundle, expires_at_ms }: Authority) {
-  return { name, hosts, names, state, expires_at: viewTime(expires_at_ms), bundle };
+  return { name, hosts, names, state, expires_at: toIsoTime(expires_at_ms), bundle };
 }

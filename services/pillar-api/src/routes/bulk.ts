@@ -4,10 +4,10 @@ import { BULK_MEDIA_TYPES, ColonnadeError } from '@colonnade/contracts';
 import { requirePermission } from '../auth/rights.ts';
 import { exportEstate } from '../bulk/export.ts';
 import { importEstate } from '../bulk/import.ts';
-import { summarise } from '../estate/reasons.ts';
+import { recordAuditSummary } from '../estate/reasons.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import { bulkParts, type Parts } from './parts.ts';
+import { buildBulkDeps, type RouteDeps } from './parts.ts';
 
 /**
  * The limit on concurrent imports per process. Each keeps its record names in memory and commits in one transaction.
@@ -17,7 +17,7 @@ const MAX_CONCURRENT_IMPORTS = 1;
 const EXPORT_TIMEOUT_MS = 10 * 60_000;
 
 /** Import and export. An import is all or nothing, and an export is a consistent snapshot of the whole estate. */
-export function bulkRoutes(deps: Parts): readonly Route[] {
+export function bulkRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, schemas } = deps;
   let running = 0;
   // An export may contain a schema that would be refused if it were new, so check only that the schema runs.
@@ -38,7 +38,7 @@ export function bulkRoutes(deps: Parts): readonly Route[] {
       running += 1;
       try {
         const report = await importEstate(
-          { ...bulkParts(deps, call), schemas: { ...schemas, check: checkStored } },
+          { ...buildBulkDeps(deps, call), schemas: { ...schemas, check: checkStored } },
           {
             // Do not destroy the stream if reading stops early, because the response uses the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
@@ -52,7 +52,7 @@ export function bulkRoutes(deps: Parts): readonly Route[] {
             replaceSecrets: query.replace_secrets === 'true',
           },
         );
-        if (query.dry_run !== 'true') summarise(describeCounts(report.counts));
+        if (query.dry_run !== 'true') recordAuditSummary(describeCounts(report.counts));
         return { body: report };
       } finally {
         running -= 1;

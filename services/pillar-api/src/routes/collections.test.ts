@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
-import { nameCollectionPillars } from './collections.ts';
+import { listCollectionPillars } from './collections.ts';
 
 /** A fake store with one collection of `count` pillars, paged like the real store. */
 function createFakeStore(count: number): Pick<EstateStore, 'listPillars'> {
@@ -30,7 +30,7 @@ for (const [count, listedCount, hasMore] of [
   [501, 500, true],
 ] as const) {
   test(`lists ${listedCount} of ${count} pillars, without their values`, async () => {
-    const { pillars, pillars_more } = await nameCollectionPillars(createFakeStore(count), 'c1');
+    const { pillars, pillars_more } = await listCollectionPillars(createFakeStore(count), 'c1');
     assert.deepEqual([pillars.length, pillars_more], [listedCount, hasMore]);
     assert.equal(new Set(pillars.map(({ pid }) => pid)).size, listedCount);
     if (count > 0) assert.deepEqual(pillars[0], { pid: '00000', name: 'n0', is_secret: false });

@@ -2,32 +2,32 @@ import { randomBytes } from 'node:crypto';
 import {
   type CollectionCreate,
   ColonnadeError,
-  detailsOf,
+  getErrorDetails,
   LIMITS,
-  missing,
+  missingRecordOptions,
   type ScopeTarget,
 } from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, requirePermission, selectOn } from '../auth/rights.ts';
+import { createPermissionFilter, requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { collectionEvent } from '../estate/estate-events.ts';
-import { asFailedCreate } from '../http/etag.ts';
-import { cutPage } from '../http/pages.ts';
-import { recordsOf } from '../http/records.ts';
+import { buildCollectionEvent } from '../estate/estate-events.ts';
+import { toCreatePreconditionError } from '../http/etag.ts';
+import { slicePage } from '../http/pages.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { previewRule } from '../minions/membership/preview.ts';
-import { ruleText } from '../minions/membership/rule.ts';
-import type { Parts } from './parts.ts';
-import { viewCollection } from './views.ts';
+import { serializeRule } from '../minions/membership/rule.ts';
+import type { RouteDeps } from './parts.ts';
+import { toCollectionView } from './views.ts';
 
 /** Routes for collections. Each tree has one owner, whose `sub` is part of the environments of its pillars. */
-export function collectionRoutes({ estate, idempotency }: Parts): readonly Route[] {
-  const collections = recordsOf(estate, {
+export function collectionRoutes({ estate, idempotency }: RouteDeps): readonly Route[] {
+  const collections = createRecordHandlers(estate, {
     what: 'collection',
     find: ({ id }: { id: string }) => estate.store.getCollection(id),
-    view: viewCollection,
+    view: toCollectionView,
     target: ({ id }) => toScopeTarget(id),
   });
   const setRule = (rule: string | undefined) =>
@@ -37,7 +37,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
         record,
         door: 'rule',
         mutations: [{ kind: 'collection.rule', id: record.id, expect, rule }],
-        events: [collectionEvent('collection.updated', record)],
+        events: [buildCollectionEvent('collection.updated', record)],
       };
     });
   return [
@@ -57,11 +57,11 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
               actor: input.actor,
               door: 'membership',
               mutations: [{ kind: 'collection.put', expect: 'absent', record }],
-              events: [collectionEvent('collection.created', record)],
+              events: [buildCollectionEvent('collection.created', record)],
               idempotency: buildReplayRow(replayData),
             })
             .catch((error) => {
-              throw asFailedCreate(error, conditions);
+              throw toCreatePreconditionError(error, conditions);
             });
           return { result, kept: replayData };
         },
@@ -70,8 +70,8 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
             parentId: string | null;
           };
           const collection = { ...record, parentId: record.parentId ?? undefined, tick };
-          await requireOn(principal, 'collection:write', toScopeTarget(collection.id));
-          return { view: viewCollection(collection, await estate.incarnation()) };
+          await requirePermissionOn(principal, 'collection:write', toScopeTarget(collection.id));
+          return { view: toCollectionView(collection, await estate.incarnation()) };
         },
       );
       return { body: view, location: toCollectionPath(view.id), replayed };
@@ -79,23 +79,27 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     implement(
       'GET /collections',
       collections.list(async (page, isVisible) =>
-        cutPage((await estate.store.listCollections()).filter(isVisible), page, ({ id }) => id),
+        slicePage((await estate.store.listCollections()).filter(isVisible), page, ({ id }) => id),
       ),
     ),
     implement('GET /collections/:id', async ({ principal, permission, params: { id } }) => {
       const branch = await estate.store.getBranch(id);
       const collection = branch.at(-1);
       if (collection === undefined)
-        throw new ColonnadeError('not_found', 'there is no such collection', missing('collection'));
-      await requireOn(principal, permission, toScopeTarget(id));
-      const isVisible = await selectOn(principal, permission);
+        throw new ColonnadeError(
+          'not_found',
+          'there is no such collection',
+          missingRecordOptions('collection'),
+        );
+      await requirePermissionOn(principal, permission, toScopeTarget(id));
+      const isVisible = await createPermissionFilter(principal, permission);
       const visibleAncestors = branch
         .slice(0, -1)
         .filter((ancestor) => isVisible(toScopeTarget(ancestor.id)));
       const ancestors = visibleAncestors.map(({ id, name }) => ({ id, name }));
-      const pillarList = await nameCollectionPillars(estate.store, id, isVisible);
+      const pillarList = await listCollectionPillars(estate.store, id, isVisible);
       return {
-        body: { ...viewCollection(collection, await estate.incarnation()), ancestors, ...pillarList },
+        body: { ...toCollectionView(collection, await estate.incarnation()), ancestors, ...pillarList },
       };
     }),
     implement(
@@ -110,7 +114,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
           record,
           door: 'membership',
           mutations: [{ kind: 'collection.put', expect, record }],
-          events: [collectionEvent('collection.updated', record, before)],
+          events: [buildCollectionEvent('collection.updated', record, before)],
         };
       }),
     ),
@@ -120,13 +124,13 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
         async (collection) => ({
           door: 'membership',
           mutations: [{ kind: 'collection.delete', id: collection.id, expect: collection.tick }],
-          events: [collectionEvent('collection.deleted', collection)],
+          events: [buildCollectionEvent('collection.deleted', collection)],
         }),
         (error, { id }) => addUsageHint(error, id),
       ),
     ),
     implement('PUT /collections/:id/rule', async (input) => {
-      const { body, warnings } = await setRule(ruleText(input.body))(input);
+      const { body, warnings } = await setRule(serializeRule(input.body))(input);
       return { body: body && { ...body, ...(warnings.length > 0 && { warnings: [...warnings] }) } };
     }),
     implement('POST /collections/:id/rule/preview', async (input) => {
@@ -145,14 +149,14 @@ async function buildCollection(
 ): Promise<Omit<CollectionRecord, 'tick'>> {
   const id = body.id ?? randomBytes(12).toString('hex');
   const parentId = body.parent_id ?? undefined;
-  await requireOn(principal, 'collection:write', toScopeTarget(parentId ?? id));
+  await requirePermissionOn(principal, 'collection:write', toScopeTarget(parentId ?? id));
   if (parentId === undefined) return { id, name: body.name, parentId, owner: body.owner ?? principal.sub };
   const parent = await estate.store.getCollection(parentId);
   if (parent === undefined) {
     throw new ColonnadeError(
       'unprocessable',
       'parent_id: no such collection',
-      missing('collection', 'parent_id'),
+      missingRecordOptions('collection', 'parent_id'),
     );
   }
   if (body.owner !== undefined && body.owner !== parent.owner) {
@@ -169,7 +173,7 @@ function addUsageHint(error: unknown, id: string): unknown {
     members: `GET /minions?collection=${encodeURIComponent(id)} names them`,
     pillars: `GET ${toCollectionPath(id)} names them`,
   };
-  const hint = hints[detailsOf(error, 'in_use')?.obstacle ?? ''];
+  const hint = hints[getErrorDetails(error, 'in_use')?.obstacle ?? ''];
   if (hint === undefined || !(error instanceof ColonnadeError)) return error;
   return new ColonnadeError('conflict', `${error.message}: ${hint}`, { cause: error });
 }
@@ -181,7 +185,7 @@ const CHUNK_ROWS = 50;
  * Lists a collection's own pillars, without inherited ones, in pid order. Clients need this to find the pids, because
  * the general list of pillars omits them, as it does in Salt.Box.
  */
-export async function nameCollectionPillars(
+export async function listCollectionPillars(
   store: Pick<Estate['store'], 'listPillars'>,
   id: string,
   isVisible: (pillar: PillarRecord) => boolean = () => true,

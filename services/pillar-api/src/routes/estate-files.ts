@@ -4,32 +4,32 @@ import {
   AUDIT_DIGEST,
   AUDIT_REPOSITORY,
   BULK_MEDIA_TYPES,
-  type Call,
+  type CallContext,
   ColonnadeError,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
-import { mayStillWrite } from '../approvals/standing.ts';
-import { closeReplaced } from '../approvals/upkeep.ts';
+import { canAuthorStillWrite } from '../approvals/standing.ts';
+import { closeReplacedProposals } from '../approvals/upkeep.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { annotate, summarise } from '../estate/reasons.ts';
+import { annotateAudit, recordAuditSummary } from '../estate/reasons.ts';
 import { applyFiles } from '../git/apply.ts';
-import { addExistingMisfits } from '../git/existing-misfits.ts';
-import { type PlanParts, planFiles } from '../git/plan.ts';
+import { addExistingViolations } from '../git/existing-misfits.ts';
+import { type FilesPlanDeps, planFiles } from '../git/plan.ts';
 import { pullFiles } from '../git/pull.ts';
-import { openFiles } from '../git/read-files.ts';
-import { asApplier, asPlanner, requireReading } from '../git/rights.ts';
-import { createTurns } from '../git/turns.ts';
+import { openUploadedFiles } from '../git/read-files.ts';
+import { authorizeApplier, authorizePlanner, requireRepositoryRead } from '../git/rights.ts';
+import { createRequestQueue } from '../git/turns.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import { bulkParts, type Parts } from './parts.ts';
+import { buildBulkDeps, type RouteDeps } from './parts.ts';
 
 type Body = { stream: Readable; left: AbortSignal } | undefined;
 
 /** Routes for keeping the estate as files in git: pull, plan and apply. */
-export function estateFileRoutes(deps: Parts): readonly Route[] {
+export function estateFileRoutes(deps: RouteDeps): readonly Route[] {
   const { estate } = deps;
-  const enqueue = createTurns();
+  const enqueue = createRequestQueue();
 
   /** Checks permissions first, so that only an authorized caller learns that a repository does not exist. */
   async function authorizeRepository<T>(
@@ -39,26 +39,26 @@ export function estateFileRoutes(deps: Parts): readonly Route[] {
     const repository = id === undefined ? undefined : await estate.store.getRepository(id);
     const checked = check(repository);
     if (id === undefined) return { repository, checked };
-    annotate({ [AUDIT_REPOSITORY]: id });
+    annotateAudit({ [AUDIT_REPOSITORY]: id });
     if (repository === undefined) throw new ColonnadeError('not_found', `there is no repository ${id}`);
     return { repository, checked };
   }
 
-  async function openRequest(body: Body, caller: Principal, actor: Actor, actAs: typeof asPlanner) {
+  async function openRequest(body: Body, caller: Principal, actor: Actor, actAs: typeof authorizePlanner) {
     if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
     // Do not destroy the stream if reading stops early, because the response uses the same connection.
-    const { head, readRest } = await openFiles(body.stream.iterator({ destroyOnReturn: false }));
+    const { head, readRest } = await openUploadedFiles(body.stream.iterator({ destroyOnReturn: false }));
     const { repository, checked: principal } = await authorizeRepository(head.repository, (record) =>
       actAs(caller, record),
     );
-    if (head.commit !== undefined) annotate({ [AUDIT_COMMIT]: head.commit });
+    if (head.commit !== undefined) annotateAudit({ [AUDIT_COMMIT]: head.commit });
     return { readRest, ask: { head, repository, principal, actor, signal: body.left } };
   }
 
   return [
     implementStreamed('GET /estate-files', async ({ principal, query }) => {
       const { repository } = await authorizeRepository(query.repository, (record) =>
-        requireReading(principal, record),
+        requireRepositoryRead(principal, record),
       );
       const seenTick = query.seen === undefined ? undefined : Number(query.seen);
       const lines = await enqueue(principal.rateKey, () => pullFiles(estate.store, repository, seenTick));
@@ -68,20 +68,20 @@ export function estateFileRoutes(deps: Parts): readonly Route[] {
       };
     }),
     implementStreamed('POST /estate-files/plan', async ({ principal, actor, query, body, call }) => {
-      const { readRest, ask } = await openRequest(body, principal, actor, asPlanner);
+      const { readRest, ask } = await openRequest(body, principal, actor, authorizePlanner);
       const report = await enqueue(principal.rateKey, async () => {
         const plan = await planFiles(buildPlanDeps(deps, call), { ...ask, records: await readRest() });
         return query.check === 'true'
-          ? await addExistingMisfits(buildPlanDeps(deps, call), plan, ask.signal)
+          ? await addExistingViolations(buildPlanDeps(deps, call), plan, ask.signal)
           : plan.report;
       });
-      annotate({ [AUDIT_DIGEST]: report.digest });
+      annotateAudit({ [AUDIT_DIGEST]: report.digest });
       return { body: report };
     }),
     implementStreamed(
       'POST /estate-files/apply',
       async ({ principal, actor, query: { confirm }, body, call }) => {
-        const { readRest, ask } = await openRequest(body, principal, actor, asApplier);
+        const { readRest, ask } = await openRequest(body, principal, actor, authorizeApplier);
         const {
           repository,
           head: { commit },
@@ -98,19 +98,19 @@ export function estateFileRoutes(deps: Parts): readonly Route[] {
             repository,
             commit,
             confirm,
-            onApplied: (applied) => closeReplaced(deps, applied),
+            onApplied: (applied) => closeReplacedProposals(deps, applied),
           }),
         );
-        if (report.changes.length === 0 && report.changes_more === 0) summarise('no changes');
+        if (report.changes.length === 0 && report.changes_more === 0) recordAuditSummary('no changes');
         return { body: report };
       },
     ),
   ];
 }
 
-function buildPlanDeps(deps: Parts, call: Call): PlanParts {
+function buildPlanDeps(deps: RouteDeps, call: CallContext): FilesPlanDeps {
   return {
-    ...bulkParts(deps, call),
-    mayStillWrite: (proposal, location) => mayStillWrite(deps.estate.store, proposal, location),
+    ...buildBulkDeps(deps, call),
+    mayStillWrite: (proposal, location) => canAuthorStillWrite(deps.estate.store, proposal, location),
   };
 }

@@ -1,51 +1,53 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   EVENTS_STREAM,
-  eventNameOf,
   hooksRetry,
   LIMITS,
   matchesEvent,
+  parseEventSubject,
   readStoredEvent,
   SERVICE_EVENTS_STREAM,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { watchHangUp } from '../http/hang-up.ts';
+import { createDisconnectSignal } from '../http/hang-up.ts';
 import { implement, type Route } from '../http/route.ts';
-import { callingService } from '../service-events/accept.ts';
-import { type PublishParts, publishRoute } from '../service-events/over-http.ts';
-import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
-import { tracePolled } from '../subscriptions/trace.ts';
-import type { Parts } from './parts.ts';
+import { identifySender } from '../service-events/accept.ts';
+import { createPublishRoute, type PublishRouteDeps } from '../service-events/over-http.ts';
+import { buildEventViews, parseSeqCursor } from '../service-events/pages.ts';
+import { tracePolledEvents } from '../subscriptions/trace.ts';
+import type { RouteDeps } from './parts.ts';
 import { requireSubscriber } from './subscriptions.ts';
 
-type PullDeps = Pick<PublishParts, 'estate'> & Pick<Parts, 'subscriptions'>;
+type PullDeps = Pick<PublishRouteDeps, 'estate'> & Pick<RouteDeps, 'subscriptions'>;
 
 /** The only operations that the `events` role serves. */
-export function publishAndPull(deps: PublishParts & PullDeps): readonly Route[] {
-  return [publishRoute(deps), ...pullRoutes(deps)];
+export function publishAndPullRoutes(deps: PublishRouteDeps & PullDeps): readonly Route[] {
+  return [createPublishRoute(deps), ...pullRoutes(deps)];
 }
 
 /** Routes for services to publish and pull events, and for admins to inspect them. */
-export function eventRoutes(deps: Parts): readonly Route[] {
+export function eventRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, bus } = deps;
   return [
-    ...publishAndPull(deps),
+    ...publishAndPullRoutes(deps),
     implement('GET /events', async ({ query: { match = '*:*', since, cursor, limit: rawLimit = 100 } }) => {
       const limit = Number(rawLimit);
       const stream = match.includes(':') ? SERVICE_EVENTS_STREAM : EVENTS_STREAM;
       const from =
         cursor === undefined && since !== undefined
           ? { time: clampToNatsRange(since) }
-          : { afterSeq: seqOfCursor(cursor) };
+          : { afterSeq: parseSeqCursor(cursor) };
       const page = await bus.readStream(stream, { from, limit: LIMITS.pageRows });
-      const matches = page.filter(({ subject }) => matchesEvent(match, eventNameOf(subject))).slice(0, limit);
+      const matches = page
+        .filter(({ subject }) => matchesEvent(match, parseEventSubject(subject)))
+        .slice(0, limit);
       const last = (matches.length === limit ? matches : page).at(-1);
       const hasMore = last !== undefined && last.seq < (await bus.readStreamEnds(stream)).lastSeq;
       return {
         body: {
-          items: await viewEvents(estate.store, matches),
+          items: await buildEventViews(estate.store, matches),
           next_cursor: hasMore ? String(last.seq) : null,
         },
       };
@@ -69,7 +71,7 @@ export function eventRoutes(deps: Parts): readonly Route[] {
  * Retries an event that has left the stream, using the copy that hook-runner keeps when hooks fail.
  * @throws ColonnadeError `not_found`, or any error from `request`
  */
-async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise<void> {
+async function retryRemoved(bus: RouteDeps['bus'], seq: number, call: CallContext): Promise<void> {
   if (seq > (await bus.readStreamEnds(SERVICE_EVENTS_STREAM)).lastSeq)
     throw new ColonnadeError('not_found', 'no service event has this number');
   try {
@@ -86,14 +88,14 @@ async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise
 
 function pullRoutes({ estate, subscriptions }: PullDeps): readonly Route[] {
   const resolveSubscriber = async (principal: Principal) =>
-    requireSubscriber((await callingService(estate, principal)).service);
+    requireSubscriber((await identifySender(estate, principal)).service);
   return [
     implement('POST /events/next', async ({ principal, body = {} }, reply) => {
       const { limit = 10, wait_s: waitS = 0 } = body;
       const subscriber = await resolveSubscriber(principal);
       if (subscriber.wants.webhook !== undefined)
         throw new ColonnadeError('conflict', 'the events of this service are pushed to its webhook');
-      const disconnectSignal = watchHangUp(reply);
+      const disconnectSignal = createDisconnectSignal(reply);
       const events = await subscriptions.withInbox(subscriber, async (inbox) => {
         const deliveries = await inbox.take(limit, waitS * 1000, disconnectSignal);
         // Check again, because the host may have been revoked during the wait.
@@ -104,7 +106,7 @@ function pullRoutes({ estate, subscriptions }: PullDeps): readonly Route[] {
         if (disconnectSignal.aborted) inbox.giveBack(deliveries.splice(0));
         return deliveries;
       });
-      tracePolled(subscriber.service, events);
+      tracePolledEvents(subscriber.service, events);
       return {
         body: {
           items: events.map(({ payload, ...rest }) => ({ ...rest, event: readStoredEvent(payload) ?? null })),

@@ -1,33 +1,38 @@
-import { type Call, type Explained, type FormerPlace, minionEnv } from '@colonnade/contracts';
+import {
+  type CallContext,
+  type ExplainResponse,
+  minionEnv,
+  type PastMemberships,
+} from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { foretell } from '../estate/foretell.ts';
-import type { Door } from '../estate/pipeline-types.ts';
-import { refuse } from '../estate/refuse.ts';
+import { previewWarnings } from '../estate/foretell.ts';
+import type { EntryPoint } from '../estate/pipeline-types.ts';
+import { createFieldError } from '../estate/refuse.ts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
 import {
-  mutationsOf,
+  buildPreviewMutations,
+  type ResolvedPreviewChange,
   requireCollections,
-  type SupposedChange,
-  supposeChanges,
+  resolvePreviewChanges,
 } from '../explain/supposed-changes.ts';
-import { mutationsOfMove, placeAfterMove } from '../explain/supposed-move.ts';
+import { buildMoveMutations, computePlacementAfterMove } from '../explain/supposed-move.ts';
 
 import { implement, type Route } from '../http/route.ts';
 import { previewMemberships } from '../minions/membership/preview.ts';
 import { withGeneration, withPolicies } from '../policies/explain.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** An empty `former` value, which lets a merger explain a minion that is not registered. */
-const EMPTY_PLACEMENT: FormerPlace = { collections: [], tree: [] };
+const EMPTY_PLACEMENT: PastMemberships = { collections: [], tree: [] };
 
 /**
  * Routes that show which scope each key of a minion's pillar comes from, with secrets masked. A merger computes the
  * result.
  */
-export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
-  const buildDeps = (call: Call) => ({ store: estate.store, bus, call });
-  const respond = async (query: ExplainQuery, explanation: Explained) => {
+export function explainRoutes({ estate, bus }: RouteDeps): readonly Route[] {
+  const buildDeps = (call: CallContext) => ({ store: estate.store, bus, call });
+  const respond = async (query: ExplainQuery, explanation: ExplainResponse) => {
     const body = withPolicies(explanation, toExplainRequest(query));
     return {
       body:
@@ -49,11 +54,11 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
     implement('POST /explain/preview', async ({ principal, body, call }) => {
       const { at, changes = [], collections, with_rules: withRules, moved, ...rest } = body;
       if (moved && (at !== undefined || collections || withRules))
-        throw refuse('moved', 'cannot be combined with at, collections or with_rules');
+        throw createFieldError('moved', 'cannot be combined with at, collections or with_rules');
       if (collections !== undefined) await requireCollections(estate.store, collections);
-      let previewChanges: readonly SupposedChange[] = [];
-      const resolveChanges = async (find: Parameters<typeof supposeChanges>[1]) => {
-        previewChanges = await supposeChanges(estate.store, find, changes, principal.sub);
+      let previewChanges: readonly ResolvedPreviewChange[] = [];
+      const resolveChanges = async (find: Parameters<typeof resolvePreviewChanges>[1]) => {
+        previewChanges = await resolvePreviewChanges(estate.store, find, changes, principal.sub);
         return previewChanges;
       };
       const membershipPreview =
@@ -65,15 +70,15 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
         ...toExplainRequest(rest),
         ...(collections && { collections }),
         ...(minionWithRules && { collections: [...minionWithRules.collections], former: EMPTY_PLACEMENT }),
-        ...(moved && { former: await placeAfterMove(estate.store, rest, moved) }),
+        ...(moved && { former: await computePlacementAfterMove(estate.store, rest, moved) }),
       };
       const explanation = await (at === undefined
         ? explainNow(buildDeps(call), request, resolveChanges)
         : explainPast(buildDeps(call), request, resolveChanges, at));
-      const findWarnings = async (entryPoint: Door, mutations: Mutation[], warnsAmong?: string[]) =>
+      const findWarnings = async (entryPoint: EntryPoint, mutations: Mutation[], warnsAmong?: string[]) =>
         mutations.length === 0
           ? []
-          : await foretell(estate, principal.sub, { door: entryPoint, mutations, warnsAmong });
+          : await previewWarnings(estate, principal.sub, { door: entryPoint, mutations, warnsAmong });
       // The console previews while someone types, so look for hidden mappings in one minion instead of in all.
       const minionScopes = [minionEnv(rest.minion_id, rest.master)];
       // Pillars and places are saved separately, so they are checked separately. Nothing can be saved in the past.
@@ -81,10 +86,13 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
         at === undefined
           ? [
               ...(membershipPreview?.warnings ?? []),
-              ...(await findWarnings('membership', moved ? await mutationsOfMove(estate.store, moved) : [])),
+              ...(await findWarnings(
+                'membership',
+                moved ? await buildMoveMutations(estate.store, moved) : [],
+              )),
               ...(await findWarnings(
                 'pillar',
-                await mutationsOf(estate.store, previewChanges),
+                await buildPreviewMutations(estate.store, previewChanges),
                 minionScopes,
               )),
             ]

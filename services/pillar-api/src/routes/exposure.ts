@@ -1,26 +1,26 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import { findForMinion } from '../exposure/of-minion.ts';
-import { findForUser } from '../exposure/of-user.ts';
-import { type Found, viewFindings } from '../exposure/secrets.ts';
-import { readCursor, writeCursor } from '../http/pages.ts';
-import { type InputOf, implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import { findMinionExposure } from '../exposure/of-minion.ts';
+import { findUserExposure } from '../exposure/of-user.ts';
+import { type ExposureResults, viewFindings } from '../exposure/secrets.ts';
+import { decodeCursor, encodeCursor } from '../http/pages.ts';
+import { implement, type OperationInput, type Route } from '../http/route.ts';
+import type { RouteDeps } from './parts.ts';
 
 const INDIRECT_ACCESS_NOTE = 'An editor may also have read other secrets through a minion.';
 const DELETE_FIRST_NOTE = 'Delete a compromised minion and its Salt key before you rotate.';
 
 /** Lists the secrets to replace after a user leaves or a minion is compromised. Nothing is decrypted. */
-export function exposureRoutes({ estate, bus, retention }: Parts): readonly Route[] {
-  const find = async ({ query, call }: InputOf<'GET /exposure'>): Promise<Found> => {
+export function exposureRoutes({ estate, bus, retention }: RouteDeps): readonly Route[] {
+  const find = async ({ query, call }: OperationInput<'GET /exposure'>): Promise<ExposureResults> => {
     const { user, master, minion_id: id, collections, cursor } = query;
     const deps = { store: estate.store, bus, call };
     if (user !== undefined && (master ?? id ?? collections) === undefined)
-      return await findForUser(deps, user, readCursor(cursor));
+      return await findUserExposure(deps, user, decodeCursor(cursor));
     if (user === undefined && master !== undefined && id !== undefined)
-      return await findForMinion(
+      return await findMinionExposure(
         deps,
         { master, id, collections: collections?.split(',') ?? [] },
-        readCursor(cursor),
+        decodeCursor(cursor),
       );
     throw new ColonnadeError('unprocessable', 'user: specify either user, or master and minion_id', {
       field: 'user',
@@ -34,7 +34,7 @@ export function exposureRoutes({ estate, bus, retention }: Parts): readonly Rout
       if (next === undefined)
         limits.push(input.query.user === undefined ? DELETE_FIRST_NOTE : INDIRECT_ACCESS_NOTE);
       return {
-        body: { items: await viewFindings(estate.store, findings), limits, next_cursor: writeCursor(next) },
+        body: { items: await viewFindings(estate.store, findings), limits, next_cursor: encodeCursor(next) },
       };
     }),
   ];

@@ -11,12 +11,12 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
-import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** Routes that list hooks and generations, show their results, and run them manually. hook-runner does the work. */
-export function hookRoutes({ bus }: Parts): readonly Route[] {
+export function hookRoutes({ bus }: RouteDeps): readonly Route[] {
   return [
     // Responds as soon as the request is stored, without waiting for the generation to run.
     implement('POST /generations', async ({ body, call }) => {
@@ -25,7 +25,7 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     }),
     implement('GET /generations', async ({ query, call }) => {
       const { generations, next } = await bus.request(hooksGenerations, toPageRequest(query), call);
-      return { body: { items: generations, next_cursor: writeCursor(next) } };
+      return { body: { items: generations, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /generations/:id', async ({ params, call }) => ({
       body: await bus.request(hooksGeneration, { ...params, explained: true }, call).catch((error) => {
@@ -46,8 +46,8 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     })),
     implement('GET /hooks', async ({ query, call }) => {
       const { events } = await bus.request(hooksList, {}, call);
-      const { rows, next } = cutPage(events, pageOptions(query), ({ event }) => event);
-      return { body: { items: [...rows], next_cursor: writeCursor(next) } };
+      const { rows, next } = slicePage(events, parsePageOptions(query), ({ event }) => event);
+      return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),
     implement('GET /hooks/runs', async ({ query: { event, ...page }, call }) => {
       const request = { ...toPageRequest(page), ...(event === undefined ? {} : { event }) };
@@ -58,7 +58,7 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
           if (toColonnadeError(error).code !== 'bad_request') throw error;
           return bus.request(hooksHistory, request, call);
         });
-      return { body: { items: runs, next_cursor: writeCursor(next) } };
+      return { body: { items: runs, next_cursor: encodeCursor(next) } };
     }),
     // The caller controls the hooks' input, so running them needs a separate permission.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
@@ -73,7 +73,7 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
   ];
 }
 
-function toPageRequest(query: Parameters<typeof pageOptions>[0]): { limit: number; after?: string } {
-  const { after, limit } = pageOptions(query);
+function toPageRequest(query: Parameters<typeof parsePageOptions>[0]): { limit: number; after?: string } {
+  const { after, limit } = parsePageOptions(query);
   return { limit, ...(after === undefined ? {} : { after }) };
 }

@@ -1,37 +1,37 @@
 import {
   ColonnadeError,
-  ENROLMENT_TOKEN,
-  HOST_KEY,
-  hostKey,
+  ENROLLMENT_TOKEN_PATTERN,
+  formatHostKey,
+  HOST_KEY_PATTERN,
+  listWorkloadScopes,
   minionEnv,
-  ownScopes,
   type Workload,
 } from '@colonnade/contracts';
 import type { WorkloadIdentity } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
-import { summarise } from '../estate/reasons.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import { noteAcceptedKey } from '../http/key-rates.ts';
-import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { recordAuditSummary } from '../estate/reasons.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { recordAcceptedKey } from '../http/key-rates.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { noteCredential } from '../identity/credentials.ts';
-import { readOwnPillars } from '../identity/own-pillars.ts';
+import { recordCredential } from '../identity/credentials.ts';
+import { readWorkloadPillars } from '../identity/own-pillars.ts';
 import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
-import { viewIssued } from '../tasks/task-identities.ts';
-import type { Parts } from './parts.ts';
+import { toIdentityTokenView } from '../tasks/task-identities.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** Routes that workloads call with their own identity. */
-export function identityRoutes({ estate, kms, rates, events }: Parts): readonly Route[] {
+export function identityRoutes({ estate, kms, rates, events }: RouteDeps): readonly Route[] {
   // Renewals count too, in case an earlier release enrolled the host, or the first note was lost.
   const recordUse = (workload: Workload, id: string | undefined): void => {
     if (id === undefined || (workload.kind !== 'master' && workload.kind !== 'service')) return;
-    void noteCredential(estate.store, events, { ...workload, id, kind: 'identity', usedAtMs: Date.now() });
+    void recordCredential(estate.store, events, { ...workload, id, kind: 'identity', usedAtMs: Date.now() });
   };
   return [
     implement('GET /identity', async ({ principal }) => {
       const { sub, workload, sid = null, jti, expiresAtMs } = requireIdentity(principal).identity;
-      return { body: { sub, workload, sid, jti, expires_at: viewTime(expiresAtMs) } };
+      return { body: { sub, workload, sid, jti, expires_at: toIsoTime(expiresAtMs) } };
     }),
     implement('POST /identity/renew', async ({ principal, body: { task, ...body } = {}, call }) => {
       const { identity, token } = requireIdentity(principal);
@@ -39,53 +39,63 @@ export function identityRoutes({ estate, kms, rates, events }: Parts): readonly 
         if (Object.keys(body).length > 0)
           throw new ColonnadeError('unprocessable', 'task: must be the only field', { field: 'task' });
         const delivery = await findDelivery(estate.store, requireMasterId(identity.workload), task);
-        return { body: viewIssued(await kms.deliverTask({ token, ...delivery }, call)) };
+        return { body: toIdentityTokenView(await kms.deliverTask({ token, ...delivery }, call)) };
       }
       if (body.minion !== undefined) await findOwnMinion(estate, identity.workload, body.minion);
       else recordUse(identity.workload, identity.sid);
-      return { body: viewIssued(await kms.renewWorkload({ token, ...body }, call)) };
+      return { body: toIdentityTokenView(await kms.renewWorkload({ token, ...body }, call)) };
     }),
     implement('POST /identity/enrol', async ({ principal, body: { secret } = {}, call }) => {
-      const [token, sid = ''] = requireCredential(principal, ENROLMENT_TOKEN, 'a one-time token');
+      const [token, sid = ''] = requireCredential(principal, ENROLLMENT_TOKEN_PATTERN, 'a one-time token');
       const issued = await kms.enrol({ token, secret }, call).catch(rethrowCredentialError);
       recordUse(issued.workload, sid);
-      if (issued.workload.kind === 'service') summarise(`service ${issued.workload.service}`);
-      if (issued.workload.kind === 'master') summarise(`master ${issued.workload.master}`);
+      if (issued.workload.kind === 'service') recordAuditSummary(`service ${issued.workload.service}`);
+      if (issued.workload.kind === 'master') recordAuditSummary(`master ${issued.workload.master}`);
       return {
-        body: { ...viewIssued(issued), workload: issued.workload, key: secret && hostKey(sid, secret) },
+        body: {
+          ...toIdentityTokenView(issued),
+          workload: issued.workload,
+          key: secret && formatHostKey(sid, secret),
+        },
       };
     }),
     implement('POST /identity/token', async ({ principal, call }) => {
-      const [key, sid] = requireCredential(principal, HOST_KEY, 'a host key from POST /identity/enrol');
+      const [key, sid] = requireCredential(
+        principal,
+        HOST_KEY_PATTERN,
+        'a host key from POST /identity/enrol',
+      );
       const issued = await kms.useHostKey(key, call).catch(rethrowCredentialError);
-      noteAcceptedKey(rates, key);
+      recordAcceptedKey(rates, key);
       recordUse(issued.workload, sid);
-      return { body: viewIssued(issued) };
+      return { body: toIdentityTokenView(issued) };
     }),
     implement('GET /identity/pillars', async ({ principal, call }) => {
       const { identity, token } = requireIdentity(principal);
       const { workload } = identity;
-      return { body: await readOwnPillars({ estate, kms }, workload, token, ownScopes(workload), call) };
+      return {
+        body: await readWorkloadPillars({ estate, kms }, workload, token, listWorkloadScopes(workload), call),
+      };
     }),
     implement('GET /identity/minions', async ({ principal, query }) => {
       const master = requireMasterId(requireIdentity(principal).identity.workload);
-      const { rows, next } = await estate.store.listMinions({ master }, pageOptions(query));
+      const { rows, next } = await estate.store.listMinions({ master }, parsePageOptions(query));
       const items = rows.map(({ id, collections }) => ({ id, collections: [...collections] }));
-      return { body: { items, next_cursor: writeCursor(next) } };
+      return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /identity/tasks', async ({ principal, query }) => {
       const deliveries = await listDeliveries(
         estate.store,
         requireMasterId(requireIdentity(principal).identity.workload),
       );
-      const { rows, next } = cutPage(deliveries, pageOptions(query), ({ id }) => id);
-      return { body: { items: [...rows], next_cursor: writeCursor(next) } };
+      const { rows, next } = slicePage(deliveries, parsePageOptions(query), ({ id }) => id);
+      return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),
     implement('GET /identity/minions/:id/pillars', async ({ principal, params, call }) => {
       const { identity, token } = requireIdentity(principal);
       const { master, id } = await findOwnMinion(estate, identity.workload, params.id);
       const scopes = [{ tgtType: 'minion', tgtId: id, pillarenv: minionEnv(id, master) }] as const;
-      return { body: await readOwnPillars({ estate, kms }, identity.workload, token, scopes, call) };
+      return { body: await readWorkloadPillars({ estate, kms }, identity.workload, token, scopes, call) };
     }),
   ];
 }

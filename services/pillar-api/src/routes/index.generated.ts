@@ -1,6 +1,6 @@
 // Written by `npm run generate`.
 import type { OpenRoute, Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 import { authorityRoutes } from './authorities.ts';
 import { bulkRoutes } from './bulk.ts';
 import { collectionRoutes } from './collections.ts';
@@ -17,7 +17,7 @@ import { minionMoveRoutes } from './minion-move.ts';
 import { minionRoutes } from './minions.ts';
 import { overviewRoutes } from './overview.ts';
 import { pillarRestoreRoutes } from './pillar-restore.ts';
-import { pillarRoutes, secrecyRoutes } from './pillars.ts';
+import { pillarRoutes, secretRoutes } from './pillars.ts';
 import { proposalRoutes } from './proposals.ts';
 import { protectionRoutes } from './protections.ts';
 import { referenceRoutes } from './references.ts';
@@ -30,7 +30,7 @@ import { scopeRestoreRoutes } from './scope-restore.ts';
 import { searchRoutes } from './search.ts';
 import { selfRoutes } from './self.ts';
 import { serviceActivityRoutes } from './service-activity.ts';
-import { enrolmentRoutes, serviceRoutes } from './services.ts';
+import { enrollmentRoutes, serviceRoutes } from './services.ts';
 import { sharedFileRoutes } from './shared-files.ts';
 import { signInRoutes } from './sign-in.ts';
 import { deadLetterRoutes, subscriptionRoutes } from './subscriptions.ts';
@@ -40,7 +40,7 @@ import { tokenRoutes } from './tokens.ts';
 import { versionRoutes } from './versions.ts';
 
 /** The route of every operation. */
-export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
+export const allRoutes = (parts: RouteDeps): readonly (Route | OpenRoute)[] => [
   ...authorityRoutes(parts),
   ...bulkRoutes(parts),
   ...collectionRoutes(parts),
@@ -58,7 +58,7 @@ export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...overviewRoutes(parts),
   ...pillarRestoreRoutes(parts),
   ...pillarRoutes(parts),
-  ...secrecyRoutes(parts),
+  ...secretRoutes(parts),
   ...proposalRoutes(parts),
   ...protectionRoutes(parts),
   ...referenceRoutes(parts),
@@ -71,7 +71,7 @@ export const allRoutes = (parts: Parts): readonly (Route | OpenRoute)[] => [
   ...searchRoutes(parts),
   ...selfRoutes(parts),
   ...serviceActivityRoutes(parts),
-  ...enrolmentRoutes(parts),
+  ...enrollmentRoutes(parts),
   ...serviceRoutes(parts),
   ...sharedFileRoutes(parts),
   ...signInRoutes(parts),

@@ -13,25 +13,25 @@ import { digestInventory, type InventoryRecord } from '@colonnade/estate-store';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { valuesEqual } from '@colonnade/value';
 import type { z } from 'zod';
-import { requireSender } from '../auth/rights.ts';
+import { requireInventorySender } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { estateEvent, inventoryEvent, minionPath } from '../estate/estate-events.ts';
-import { annotate, summarise } from '../estate/reasons.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import { etagOf } from '../http/etag.ts';
-import { recordsOf } from '../http/records.ts';
+import { buildEstateEvent, buildInventoryEvent, getMinionPath } from '../estate/estate-events.ts';
+import { annotateAudit, recordAuditSummary } from '../estate/reasons.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { buildEtag } from '../http/etag.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
 import { draftInventoryDeletion } from '../minions/delete-inventory.ts';
-import { noteRefusedInventory } from '../minions/states/record.ts';
-import type { Parts } from './parts.ts';
+import { recordRefusedInventory } from '../minions/states/record.ts';
+import type { RouteDeps } from './parts.ts';
 
 /**
  * Routes for inventories, which are the facts that minions report. A minion that has an inventory but is not registered
  * is pending, and registering it accepts it.
  */
-export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
-  const inventories = recordsOf(estate, {
+export function inventoryRoutes({ estate, events }: RouteDeps): readonly Route[] {
+  const inventories = createRecordHandlers(estate, {
     what: 'inventory',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getInventory(master, id),
     view: toInventoryView,
@@ -44,8 +44,8 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
       ...implement('POST /inventories', async ({ principal, actor, query, body }) => {
         const { master, minion_id: id, ...facts } = body;
         // Name the minion in the audit record, because the request's path does not.
-        summarise(`minion: ${master}/${id}`);
-        await requireSender(principal, master, id);
+        recordAuditSummary(`minion: ${master}/${id}`);
+        await requireInventorySender(principal, master, id);
         const before = await estate.store.getInventory(master, id);
         const minion = await estate.store.getMinion(master, id);
         const record = { master, id, facts: encodeTree(zInventoryFacts, facts) };
@@ -55,7 +55,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
             'already_exists',
             'the minion is registered, so only_new keeps its inventory',
           );
-        if (isSame) annotate({ [AUDIT_UNCHANGED]: 'true' });
+        if (isSame) annotateAudit({ [AUDIT_UNCHANGED]: 'true' });
         const state = minion === undefined ? 'pending' : 'accepted';
         const expect = before === undefined ? 'absent' : undefined;
         const { clock, atMs } = await estate.submit({
@@ -63,7 +63,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
           door: 'inventory',
           mutations: [{ kind: 'inventory.put', expect, record }],
           known: before && [before],
-          events: [inventoryEvent('minion.inventory-received', { master, id, facts, state })],
+          events: [buildInventoryEvent('minion.inventory-received', { master, id, facts, state })],
         });
         const received = { receivedBy: principal.sub, receivedAtMs: atMs, accepted: minion !== undefined };
         const view = {
@@ -71,13 +71,13 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
           digest: digestInventory(record),
         };
         if (before !== undefined) return { status: 200, body: view };
-        return { body: view, location: `${minionPath(record)}/inventory` };
+        return { body: view, location: `${getMinionPath(record)}/inventory` };
       }),
       onRefused(refusal) {
         // The minion still gets its pillar, so it is not failing.
         if (refusal.error.code === 'already_exists') return undefined;
         // The response doesn't wait for this, because the store may be the reason for the refusal.
-        noteRefusedInventory(estate.store, refusal).catch((error) =>
+        recordRefusedInventory(estate.store, refusal).catch((error) =>
           events.jobFailed('noteRefusedInventory', error),
         );
         return notifyHooks(refusal);
@@ -114,7 +114,7 @@ const MAX_REASON_CHARS = 1024;
  * scoped role are excluded, because they must not trigger other people's hooks. A rate limit keeps refused inventories
  * from filling the stream.
  */
-function createFailurePublisher(estate: Estate, telemetry: Parts['events']): OnRefused {
+function createFailurePublisher(estate: Estate, telemetry: RouteDeps['events']): OnRefused {
   const perMinute = LIMITS.failedInventoriesPerMinute;
   const rates = createRateLimiter({ perMinute, burst: perMinute });
   return ({ principal, error, body }) => {
@@ -129,7 +129,7 @@ function createFailurePublisher(estate: Estate, telemetry: Parts['events']): OnR
       await estate.write({
         by: principal.sub,
         mutations: [],
-        events: [estateEvent('minion.inventory-failed', '/inventories', data)],
+        events: [buildEstateEvent('minion.inventory-failed', '/inventories', data)],
       });
     };
   };
@@ -161,8 +161,8 @@ function toInventoryView(record: InventoryRecord, incarnation: string): z.output
     state: accepted ? 'accepted' : 'pending',
     facts: decodeTree(zInventoryFacts, facts),
     received_by: receivedBy,
-    received_at: viewTime(receivedAtMs),
+    received_at: toIsoTime(receivedAtMs),
     clock: tick,
-    etag: etagOf(`inventory:${master}/${id}`, incarnation, tick),
+    etag: buildEtag(`inventory:${master}/${id}`, incarnation, tick),
   };
 }

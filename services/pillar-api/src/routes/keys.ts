@@ -1,34 +1,34 @@
-import { ColonnadeError, kmsSetMinVersion, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity, kmsSetMinVersion } from '@colonnade/contracts';
 import type { Estate } from '../estate/estate.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { closeInStep } from '../secrets/rewrap/close-in-step.ts';
-import { findKey, type Key, pendingVersion, sealsValues } from '../secrets/rewrap/plan.ts';
-import type { Parts } from './parts.ts';
-import { viewKeyVersion, viewRewrap } from './views.ts';
+import { setMinKeyVersion } from '../secrets/rewrap/close-in-step.ts';
+import { findKey, findPendingVersion, isEncryptionKey, type KmsKey } from '../secrets/rewrap/plan.ts';
+import type { RouteDeps } from './parts.ts';
+import { toKeyVersionView, toRewrapView } from './views.ts';
 
 /** Routes that manage key versions in crypto-kms. The keys themselves never reach pillar-api. */
-export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
+export function keyRoutes({ kms, estate, rewrap }: RouteDeps): readonly Route[] {
   return [
     implement('GET /keys', async ({ query, call }) => {
       const keys = await kms.listKeys(call);
       const usage = await estate.store.countKeyUse();
       const views = keys.flatMap((key) =>
-        key.versions.map((keyVersion) => viewKeyVersion(key, keyVersion, usage)),
+        key.versions.map((keyVersion) => toKeyVersionView(key, keyVersion, usage)),
       );
-      const { rows, next } = cutPage(views, pageOptions(query), toSortKey);
-      return { body: { items: [...rows], next_cursor: writeCursor(next) } };
+      const { rows, next } = slicePage(views, parsePageOptions(query), toSortKey);
+      return { body: { items: [...rows], next_cursor: encodeCursor(next) } };
     }),
     implement('POST /keys/:name/rotate', async ({ principal, params: { name }, call }) => {
       const version = await kms.rotateKey(principal, name, call);
-      return { body: viewKeyVersion({ name, min_version: 1 }, version, new Map()) };
+      return { body: toKeyVersionView({ name, min_version: 1 }, version, new Map()) };
     }),
     implement('GET /keys/:name/rewrap', async ({ params: { name }, call }) => {
-      return { body: viewRewrap(await rewrap.status(name, call)) };
+      return { body: toRewrapView(await rewrap.status(name, call)) };
     }),
     implement('POST /keys/:name/rewrap', async ({ principal, params: { name }, call }) => {
-      return { body: viewRewrap(await rewrap.start(name, principal.sub, call)) };
+      return { body: toRewrapView(await rewrap.start(name, principal.sub, call)) };
     }),
     implement('POST /keys/:name/min-version', async ({ principal, params, body: { version }, call }) => {
       const readKey = async () => findKey(await kms.listKeys(call), params.name);
@@ -39,12 +39,14 @@ export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
       const request = await principal.granted(kmsSetMinVersion, { name: key.name, version });
       const updateKms = () => kms.setMinVersion(request, call);
       // No values are encrypted with a signing key, so the store is not involved.
-      await (sealsValues(key) ? closeInStep(estate.store, readKey, version, updateKms) : updateKms());
+      await (isEncryptionKey(key)
+        ? setMinKeyVersion(estate.store, readKey, version, updateKms)
+        : updateKms());
       const updatedKey = await readKey();
       const usage = await estate.store.countKeyUse();
       return {
         body: {
-          items: updatedKey.versions.map((keyVersion) => viewKeyVersion(updatedKey, keyVersion, usage)),
+          items: updatedKey.versions.map((keyVersion) => toKeyVersionView(updatedKey, keyVersion, usage)),
           next_cursor: null,
         },
       };
@@ -53,16 +55,16 @@ export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
       const key = findKey(await kms.listKeys(call), params.name);
       const { version, kid } = findVersion(key, body.version);
       const usage = await estate.store.countKeyUse();
-      if (sealsValues(key))
+      if (isEncryptionKey(key))
         await assertVersionUnused(estate.store, { version, kid, values: usage.get(kid) ?? 0 });
       const destroyed = await kms.destroyKey(principal, { name: key.name, version }, call);
-      return { body: viewKeyVersion(key, destroyed, usage) };
+      return { body: toKeyVersionView(key, destroyed, usage) };
     }),
     implement('POST /keys/:name/undestroy', async ({ principal, params, body, call }) => {
       const key = findKey(await kms.listKeys(call), params.name);
       const { version } = findVersion(key, body.version);
       const restored = await kms.undestroyKey(principal, { name: key.name, version }, call);
-      return { body: viewKeyVersion(key, restored, await estate.store.countKeyUse()) };
+      return { body: toKeyVersionView(key, restored, await estate.store.countKeyUse()) };
     }),
   ];
 }
@@ -73,14 +75,14 @@ function toSortKey({ name, version }: { name: string; version: number }): string
 }
 
 /** @throws ColonnadeError `conflict` if this would bar a version that still encrypts or signs */
-function assertCanRaiseMinVersion(key: Key, minVersion: number): void {
+function assertCanRaiseMinVersion(key: KmsKey, minVersion: number): void {
   const activeVersion = key.versions.find(
     ({ version, state }) => version < minVersion && state !== 'retired' && state !== 'destroyed',
   );
   if (activeVersion === undefined) return;
   const reason = `version ${activeVersion.version} is ${activeVersion.state}, and cannot be barred`;
-  const next = pendingVersion(key, Date.now());
-  const activation = next && `version ${next.version} becomes active, at ${viewTime(next.active_from_ms)}`;
+  const next = findPendingVersion(key, Date.now());
+  const activation = next && `version ${next.version} becomes active, at ${toIsoTime(next.active_from_ms)}`;
   throw new ColonnadeError('conflict', activation === undefined ? reason : `${reason} until ${activation}`);
 }
 
@@ -90,13 +92,16 @@ async function assertVersionUnused(
   { version, kid, values }: { version: number; kid: string; values: number },
 ): Promise<void> {
   if (values > 0)
-    throw new ColonnadeError('conflict', `${quantity(values, 'value is', 'values are')} stored under ${kid}`);
+    throw new ColonnadeError(
+      'conflict',
+      `${formatQuantity(values, 'value is', 'values are')} stored under ${kid}`,
+    );
   if ((await store.readClosedKids()).includes(kid)) return;
   const reason = `version ${version} can still decrypt: raise the minimum version above it first`;
   throw new ColonnadeError('conflict', reason);
 }
 
-function findVersion({ versions }: Key, versionNumber: number): Key['versions'][number] {
+function findVersion({ versions }: KmsKey, versionNumber: number): KmsKey['versions'][number] {
   const match = versions.find(({ version }) => version === versionNumber);
   if (match === undefined) throw new ColonnadeError('not_found', 'there is no such version of the key');
   return match;

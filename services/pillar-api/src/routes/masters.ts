@@ -1,36 +1,41 @@
 import { randomUUID } from 'node:crypto';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type CredentialKind,
   LIMITS,
-  missing,
+  missingRecordOptions,
   type Workload,
 } from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
-import { masterEvent } from '../estate/estate-events.ts';
+import { buildMasterEvent } from '../estate/estate-events.ts';
 import type { Actor } from '../estate/pipeline-types.ts';
-import { serveField, viewOptionalTime, viewTime } from '../estate/view-fields.ts';
-import { cutPage } from '../http/pages.ts';
-import { recordsOf } from '../http/records.ts';
+import { toIsoTime, toOptionalIsoTime, toServeField } from '../estate/view-fields.ts';
+import { slicePage } from '../http/pages.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import { type Credential, noteCredential, readCredentials, revokeExpired } from '../identity/credentials.ts';
-import { asHalfDeleted, issueToken, revokeQuietly } from '../identity/master-tokens.ts';
+import {
+  type Credential,
+  readCredentials,
+  recordCredential,
+  revokeExpiredCredentials,
+} from '../identity/credentials.ts';
+import { issueMasterToken, revokeIfWriteFails, toPartialDeleteError } from '../identity/master-tokens.ts';
 import { createRedisUser } from '../identity/redis-users.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { Parts } from './parts.ts';
-import { viewMaster } from './views.ts';
+import type { RouteDeps } from './parts.ts';
+import { toMasterView } from './views.ts';
 
 /** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */
-export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts): readonly Route[] {
+export function masterRoutes({ estate, kms, config, events, dateGuard }: RouteDeps): readonly Route[] {
   const recordIssued = (master: string, kind: CredentialKind, id: string, expiresAt: string) =>
-    noteCredential(estate.store, events, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
-  const masters = recordsOf(estate, {
+    recordCredential(estate.store, events, { master, id, kind, expiresAtMs: Date.parse(expiresAt) });
+  const masters = createRecordHandlers(estate, {
     what: 'master',
     find: ({ id }: { id: string }) => estate.store.getMaster(id),
-    view: viewMaster,
+    view: toMasterView,
   });
   return [
     implement('POST /masters', async ({ principal, actor, body, call }) => {
@@ -38,23 +43,23 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
       if ((await estate.store.getMaster(id)) !== undefined) {
         throw new ColonnadeError('already_exists', 'a master with this id already exists', { field: 'id' });
       }
-      const token = await issueToken(kms, principal, id, body.token_lifetime_s, call);
+      const token = await issueMasterToken(kms, principal, id, body.token_lifetime_s, call);
       const record = {
         id,
         envs: body.envs ?? [],
         tokenIds: [token.jti],
         onUnknownMinion: body.on_unknown_minion ?? 'register',
-        ...serveField(body.serve),
+        ...toServeField(body.serve),
       };
       const pendingWrite = estate.submit({
         actor,
         door: 'membership',
         mutations: [{ kind: 'master.put', expect: 'absent', record }],
-        events: [masterEvent('master.registered', record)],
+        events: [buildMasterEvent('master.registered', record)],
       });
-      const { clock } = await revokeQuietly(kms, principal, token.jti, call, pendingWrite);
+      const { clock } = await revokeIfWriteFails(kms, principal, token.jti, call, pendingWrite);
       await recordIssued(id, 'token', token.jti, token.expires_at);
-      const view = viewMaster({ ...record, tick: clock.tick }, clock.incarnation);
+      const view = toMasterView({ ...record, tick: clock.tick }, clock.incarnation);
       const bridge = {
         ...(await createRedisUser(id, config.redisUsersDir)),
         ...(config.bridgePublicKey !== undefined && { bridge_key: config.bridgePublicKey }),
@@ -63,13 +68,13 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
     }),
     implement(
       'GET /masters',
-      masters.list(async (page) => cutPage(await estate.store.listMasters(), page, ({ id }) => id)),
+      masters.list(async (page) => slicePage(await estate.store.listMasters(), page, ({ id }) => id)),
     ),
     implement('GET /masters/:id', async (input) => {
       const master = await masters.find(input);
-      const view = viewMaster(master, await estate.incarnation());
+      const view = toMasterView(master, await estate.incarnation());
       const credentials = await readCredentials(estate.store, master.tokenIds);
-      return { body: { ...view, credentials: credentials.map(viewCredential) } };
+      return { body: { ...view, credentials: credentials.map(toCredentialView) } };
     }),
     implement(
       'PUT /masters/:id',
@@ -78,13 +83,13 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
           ...before,
           envs: body.envs,
           onUnknownMinion: body.on_unknown_minion,
-          ...serveField(body.serve ?? serve),
+          ...toServeField(body.serve ?? serve),
         };
         return {
           record,
           door: 'membership',
           mutations: [{ kind: 'master.put', expect, record }],
-          events: [masterEvent('master.updated', record)],
+          events: [buildMasterEvent('master.updated', record)],
         };
       }),
     ),
@@ -101,13 +106,13 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
           return {
             door: 'membership',
             mutations: [{ kind: 'master.delete', id, expect }],
-            events: [masterEvent('master.deleted', master)],
+            events: [buildMasterEvent('master.deleted', master)],
           };
         },
         (error) => {
           const advice =
             'delete its minions and then the master, or create a token with POST /masters/{id}/tokens';
-          return asHalfDeleted(error, 'its tokens were revoked, but the master still exists', advice);
+          return toPartialDeleteError(error, 'its tokens were revoked, but the master still exists', advice);
         },
       ),
     ),
@@ -116,9 +121,9 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
       const { principal, body, call } = input;
       const master = await masters.find(input);
       await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
-      const token = await issueToken(kms, principal, master.id, body?.token_lifetime_s, call);
+      const token = await issueMasterToken(kms, principal, master.id, body?.token_lifetime_s, call);
       const pendingWrite = addToken(estate, input.actor, master.id, token.jti);
-      await revokeQuietly(kms, principal, token.jti, call, pendingWrite);
+      await revokeIfWriteFails(kms, principal, token.jti, call, pendingWrite);
       await recordIssued(master.id, 'token', token.jti, token.expires_at);
       return { body: token, location: `/masters/${master.id}/tokens/${token.jti}` };
     }),
@@ -126,7 +131,7 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
       const { jti } = input.params;
       const { id, tokenIds } = await masters.find(input);
       if (!tokenIds.includes(jti))
-        throw new ColonnadeError('not_found', 'the master has no such token', missing('token'));
+        throw new ColonnadeError('not_found', 'the master has no such token', missingRecordOptions('token'));
       // Revoke in crypto-kms first. If the second step fails, the token is already invalid and the call can be retried.
       await kms.revokeIdentity(input.principal, jti, input.call);
       await changeTokens(estate, input.actor, id, (latest) =>
@@ -141,7 +146,7 @@ export function masterRoutes({ estate, kms, config, events, dateGuard }: Parts):
       const master = await masters.find(input);
       await ensureTokenCapacity({ estate, kms, dateGuard }, input, master);
       const workload = { kind: 'master', master: master.id } as const;
-      const view = await makeEnrolment(kms, principal, workload, body?.expires_in_s, call);
+      const view = await createEnrollment(kms, principal, workload, body?.expires_in_s, call);
       // An unlisted token is useless, so no cleanup is needed if this write fails.
       await addToken(estate, input.actor, master.id, view.id);
       await recordIssued(master.id, 'enrollment', view.id, view.expires_at);
@@ -171,7 +176,7 @@ function changeTokens(
     const latest = await requireMaster(estate, id);
     const { tick: expect, ...before } = latest;
     const record = { ...before, tokenIds: change(latest) };
-    const events = [masterEvent('master.updated', record)];
+    const events = [buildMasterEvent('master.updated', record)];
     return { door: 'settings', actor, mutations: [{ kind: 'master.put', expect, record }], events };
   });
 }
@@ -180,16 +185,16 @@ function changeTokens(
 export async function requireMaster(estate: Estate, id: string): Promise<MasterRecord> {
   const master = await estate.store.getMaster(id);
   if (master === undefined)
-    throw new ColonnadeError('not_found', 'there is no such master', missing('master'));
+    throw new ColonnadeError('not_found', 'there is no such master', missingRecordOptions('master'));
   return master;
 }
 
-export function viewCredential({ id, kind, expiresAtMs, usedAtMs }: Credential) {
+export function toCredentialView({ id, kind, expiresAtMs, usedAtMs }: Credential) {
   return {
     id,
     kind: kind ?? null,
-    expires_at: viewOptionalTime(expiresAtMs),
-    last_used_at: viewOptionalTime(usedAtMs),
+    expires_at: toOptionalIsoTime(expiresAtMs),
+    last_used_at: toOptionalIsoTime(usedAtMs),
   };
 }
 
@@ -198,12 +203,12 @@ export function viewCredential({ id, kind, expiresAtMs, usedAtMs }: Credential) 
  * @throws ColonnadeError `conflict` if there are none
  */
 async function ensureTokenCapacity(
-  { estate, kms, dateGuard }: Pick<Parts, 'estate' | 'kms' | 'dateGuard'>,
-  { principal, actor, call }: { principal: Principal; actor: Actor; call: Call },
+  { estate, kms, dateGuard }: Pick<RouteDeps, 'estate' | 'kms' | 'dateGuard'>,
+  { principal, actor, call }: { principal: Principal; actor: Actor; call: CallContext },
   master: MasterRecord,
 ): Promise<void> {
   if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
-  const expired = await revokeExpired(
+  const expired = await revokeExpiredCredentials(
     estate.store,
     kms,
     { principal, call },
@@ -229,15 +234,15 @@ const ENROLLMENT_LIFETIME_S = 3600;
  * Asks crypto-kms for a one-time token, using the admin's grant. The token becomes valid once its ID is listed on the
  * workload.
  */
-export async function makeEnrolment(
+export async function createEnrollment(
   kms: Kms,
   principal: Principal,
   workload: Workload,
   expiresInS: number | undefined,
-  call: Call,
+  call: CallContext,
 ) {
   const sid = randomUUID();
   const request = { workload, sid, lifetime_s: expiresInS ?? ENROLLMENT_LIFETIME_S };
   const { token, expires_at_ms } = await kms.makeEnrolment(principal, request, call);
-  return { id: sid, token, expires_at: viewTime(expires_at_ms) };
+  return { id: sid, token, expires_at: toIsoTime(expires_at_ms) };
 }

@@ -1,40 +1,40 @@
-import { type Call, ColonnadeError, LIMITS, minionTarget, quantity } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, formatQuantity, LIMITS, minionTarget } from '@colonnade/contracts';
 import {
+  getExplicitCollections,
   type MinionRecord,
   type Mutation,
-  namedCollections,
   type PillarRecord,
 } from '@colonnade/estate-store';
-import { holdsSecrets } from '@colonnade/merge';
-import { canonicalBytes, type Value } from '@colonnade/value';
+import { needsDecryption } from '@colonnade/merge';
+import { toCanonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { selectOn } from '../auth/rights.ts';
+import { createPermissionFilter } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { minionPath } from '../estate/estate-events.ts';
-import { findOrphans, readOwnPillars } from '../generated/find.ts';
-import { hasOtherNamesAt, isGenerated } from '../generated/slots.ts';
+import { getMinionPath } from '../estate/estate-events.ts';
+import { findOrphanedValues, readOwnPillars } from '../generated/find.ts';
+import { isGenerated, wouldChangeCertificateNames } from '../generated/slots.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { MinionKey } from '../minions/reach.ts';
-import { deletionOf } from '../pipeline/pillars.ts';
+import { toPillarDeletion } from '../pipeline/pillars.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import { resealAll } from '../secrets/seal.ts';
-import { minionsOf, viewWritten } from './minions.ts';
-import type { Parts } from './parts.ts';
+import { createMinionHandlers, readMinionView } from './minions.ts';
+import type { RouteDeps } from './parts.ts';
 
 /**
  * Moves a minion to another master or ID, along with its collections and pillars, in one transaction. The master and ID
  * are both part of the AAD, so the minion's secrets are re-encrypted.
  */
-export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
-  const minions = minionsOf(estate);
+export function minionMoveRoutes({ estate, kms }: RouteDeps): readonly Route[] {
+  const minions = createMinionHandlers(estate);
   return [
     implement('POST /masters/:master/minions/:id/move', async (input) => {
       const { principal, actor, body, call } = input;
       const minion = await minions.findToChange(input);
       const { tick, byRule: _, ...rest } = minion;
       const to = { master: body.master ?? minion.master, id: body.id ?? minion.id };
-      const moved = { ...rest, ...to, collections: namedCollections(minion) };
+      const moved = { ...rest, ...to, collections: getExplicitCollections(minion) };
       if (to.id === minion.id && to.master === minion.master) {
         const detail = body.id === undefined ? 'belongs to this master' : 'has this id';
         throw new ColonnadeError('conflict', `the minion already ${detail}`);
@@ -42,7 +42,9 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
       const before = await checkDestination(estate, to);
       const minionPillars = await findPillarsToMove(estate, principal, minion);
       // The pipeline deletes the generated values that stay behind.
-      const pillars = minionPillars.filter((pillar) => !hasOtherNamesAt(pillar, toDestination(pillar, to)));
+      const pillars = minionPillars.filter(
+        (pillar) => !wouldChangeCertificateNames(pillar, toDestination(pillar, to)),
+      );
       const values = await relocateValues(kms, principal, pillars, to, call);
       const names = new Set(pillars.map(({ name }) => name));
       const replaced = (await readOwnPillars(estate.store, to)).filter(
@@ -53,7 +55,7 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
         actor,
         mutations: [
           { kind: 'minion.put', expect: before?.tick ?? 'absent', record: moved },
-          ...replaced.map(deletionOf),
+          ...replaced.map(toPillarDeletion),
           ...(await buildInventoryCopy(estate, minion, to)),
           ...pillars.map((pillar, i) => movePillar(pillar, to, values[i] as Value)),
           // The store refuses this while any pillar remains, so a pillar created in the meantime fails the whole move.
@@ -61,8 +63,8 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
         ],
         known: [...minionPillars, ...replaced],
       });
-      const view = await viewWritten(estate, moved, clock);
-      return { body: view, location: minionPath(moved) };
+      const view = await readMinionView(estate, moved, clock);
+      return { body: view, location: getMinionPath(moved) };
     }),
   ];
 }
@@ -81,7 +83,7 @@ async function checkDestination(
   const existing = await estate.store.getMinion(master, id);
   if (existing === undefined) return undefined;
   if (
-    namedCollections(existing).length === 0 &&
+    getExplicitCollections(existing).length === 0 &&
     (await readOwnPillars(estate.store, existing)).every(isGenerated)
   )
     return existing;
@@ -110,18 +112,18 @@ async function buildInventoryCopy(
  */
 async function findPillarsToMove(estate: Estate, principal: Principal, minion: MinionKey) {
   const measureBytes = (batch: readonly PillarRecord[]) =>
-    batch.reduce((sum, { value }) => sum + canonicalBytes(value).length, 0);
+    batch.reduce((sum, { value }) => sum + toCanonicalBytes(value).length, 0);
   const fitsInBatch = (batch: readonly PillarRecord[]) =>
     batch.length <= LIMITS.batchPillars && measureBytes(batch) <= LIMITS.batchBytes;
   const allPillars = await readOwnPillars(estate.store, minion);
-  const orphans = new Set(await findOrphans(estate.store, allPillars));
-  if (fitsInBatch(allPillars) && [...orphans].every(await selectOn(principal, 'secret:reveal')))
+  const orphans = new Set(await findOrphanedValues(estate.store, allPillars));
+  if (fitsInBatch(allPillars) && [...orphans].every(await createPermissionFilter(principal, 'secret:reveal')))
     return allPillars;
   const pillars = allPillars.filter((pillar) => !orphans.has(pillar));
   if (fitsInBatch(pillars)) return pillars;
   throw new ColonnadeError(
     'conflict',
-    `the minion has ${quantity(pillars.length, 'pillar')} of ${measureBytes(pillars)} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
+    `the minion has ${formatQuantity(pillars.length, 'pillar')} of ${measureBytes(pillars)} bytes; at most ${LIMITS.batchPillars} of ${LIMITS.batchBytes} bytes ` +
       'can be moved in one transaction: move some elsewhere first (POST /pillars/{pid}/move)',
   );
 }
@@ -131,9 +133,9 @@ async function relocateValues(
   principal: Principal,
   pillars: readonly PillarRecord[],
   to: MinionKey,
-  call: Call,
+  call: CallContext,
 ): Promise<readonly Value[]> {
-  const secrets = pillars.filter(holdsSecrets);
+  const secrets = pillars.filter(needsDecryption);
   const moves = secrets.map((pillar) => ({
     from: pillar,
     to: toDestination(pillar, to),
@@ -142,7 +144,7 @@ async function relocateValues(
   const sealed = (await resealAll(kms, principal, moves, call)).values();
   return await Promise.all(
     pillars.map((pillar) =>
-      holdsSecrets(pillar)
+      needsDecryption(pillar)
         ? (sealed.next().value as Value)
         : relocateValue(kms, principal, pillar, toDestination(pillar, to), call),
     ),

@@ -1,49 +1,54 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import {
   type Clock,
+  getExplicitCollections,
   type MinionFilter,
   type MinionRecord,
-  namedCollections,
-  wholeRecord,
+  requireAllFields,
 } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn } from '../auth/rights.ts';
+import { requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { minionPath } from '../estate/estate-events.ts';
-import { summarise, withReasons } from '../estate/reasons.ts';
-import { viewMemberships } from '../history/memberships.ts';
-import { checkPut } from '../http/etag.ts';
-import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
-import { recordsOf } from '../http/records.ts';
+import { getMinionPath } from '../estate/estate-events.ts';
+import { recordAuditSummary, withReasons } from '../estate/reasons.ts';
+import { toMembershipHistory } from '../history/memberships.ts';
+import { checkPutPreconditions } from '../http/etag.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { REGISTRAR } from '../minions/register-minion.ts';
-import { addStatus, listWithStatus, type StatusQuery, withoutCause } from '../minions/states/view.ts';
+import {
+  addMinionStatus,
+  listMinionsWithStatus,
+  redactErrorCause,
+  type StatusQuery,
+} from '../minions/states/view.ts';
 import { warnIfUnplaced } from '../minions/unplaced.ts';
 import { requireMaster } from './masters.ts';
-import type { Parts } from './parts.ts';
-import { viewMinion } from './views.ts';
+import type { RouteDeps } from './parts.ts';
+import { toMinionView } from './views.ts';
 
 /**
  * Routes for a master's minions and their collections. The order of the collections matters, because later ones win.
  */
-export function minionRoutes(deps: Parts): readonly Route[] {
+export function minionRoutes(deps: RouteDeps): readonly Route[] {
   const { estate } = deps;
-  const minions = minionsOf(estate);
+  const minions = createMinionHandlers(estate);
   const createHandlersFor = ({ access }: Principal) =>
-    recordsOf(estate, {
+    createRecordHandlers(estate, {
       what: 'minion',
       async find({ master, id }: { master: string; id: string }) {
         const minion = await estate.store.getMinion(master, id);
-        return minion && (await addStatus(deps, [minion]))[0];
+        return minion && (await addMinionStatus(deps, [minion]))[0];
       },
       view: (minion, incarnation) => ({
-        ...viewMinion(minion, incarnation),
-        ...(access.whole.has('estate:read') ? minion.status : withoutCause(minion.status)),
+        ...toMinionView(minion, incarnation),
+        ...(access.whole.has('estate:read') ? minion.status : redactErrorCause(minion.status)),
       }),
       target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
     });
-  const list = (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof pageOptions>) =>
-    listWithStatus(deps, { ...filter, query }, page);
+  const list = (filter: MinionFilter, query: StatusQuery) => (page: ReturnType<typeof parsePageOptions>) =>
+    listMinionsWithStatus(deps, { ...filter, query }, page);
   return [
     implement(
       'PUT /masters/:master/minions/:id',
@@ -51,12 +56,12 @@ export function minionRoutes(deps: Parts): readonly Route[] {
         const { master, id } = params;
         await requireMaster(estate, master);
         const before = await estate.store.getMinion(master, id);
-        await requireOn(principal, permission, { tgtType: 'minion', tgtId: id });
-        const explicitCollections = before === undefined ? [] : namedCollections(before);
-        checkPut(
+        await requirePermissionOn(principal, permission, { tgtType: 'minion', tgtId: id });
+        const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
+        checkPutPreconditions(
           'minion',
           conditions,
-          before && viewMinion(before, await estate.incarnation()).etag,
+          before && toMinionView(before, await estate.incarnation()).etag,
           'register',
         );
         const placement = { master, id, collections: body.collections };
@@ -68,18 +73,18 @@ export function minionRoutes(deps: Parts): readonly Route[] {
           unplacedCheck.warnings !== undefined &&
           explicitCollections.join() === body.collections.join();
         const registeredBy = !before || isConfirmation ? principal.sub : before.registeredBy;
-        const record = wholeRecord('minion.put', { ...placement, registeredBy });
+        const record = requireAllFields('minion.put', { ...placement, registeredBy });
         const mutations = [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }] as const;
         const { clock, warnings } = await estate.submit({ door: 'membership', actor, mutations });
         warnings.push(...((!isConfirmation && unplacedCheck.warnings) || []));
         const previousText = before === undefined ? '' : `${explicitCollections.join(', ') || 'none'} → `;
-        summarise(`collections: ${previousText}${body.collections.join(', ') || 'none'}`);
+        recordAuditSummary(`collections: ${previousText}${body.collections.join(', ') || 'none'}`);
         const view = {
-          ...(await viewWritten(estate, record, clock)),
+          ...(await readMinionView(estate, record, clock)),
           ...(warnings.length > 0 && { warnings }),
         };
         if (before !== undefined) return { status: 200, body: view };
-        return { body: view, location: minionPath(record) };
+        return { body: view, location: getMinionPath(record) };
       },
     ),
     implement('GET /minions', async (input) => {
@@ -105,8 +110,8 @@ export function minionRoutes(deps: Parts): readonly Route[] {
       const states = await estate.store.readStates('minions', `${master}/${id}`);
       if (states.length === 0) throw new ColonnadeError('not_found', 'there is no such minion');
       const toSortKey = ({ clock }: { clock: number }) => String(clock).padStart(16, '0');
-      const { rows, next } = cutPage(viewMemberships(states), pageOptions(query), toSortKey);
-      return { body: { items: await withReasons(estate.store, rows), next_cursor: writeCursor(next) } };
+      const { rows, next } = slicePage(toMembershipHistory(states), parsePageOptions(query), toSortKey);
+      return { body: { items: await withReasons(estate.store, rows), next_cursor: encodeCursor(next) } };
     }),
     implement(
       'DELETE /masters/:master/minions/:id',
@@ -119,22 +124,22 @@ export function minionRoutes(deps: Parts): readonly Route[] {
 }
 
 /** Shared lookup, permission checks and response format for the routes that act on one minion. */
-export function minionsOf(estate: Estate) {
-  return recordsOf(estate, {
+export function createMinionHandlers(estate: Estate) {
+  return createRecordHandlers(estate, {
     what: 'minion',
     find: ({ master, id }: { master: string; id: string }) => estate.store.getMinion(master, id),
-    view: viewMinion,
+    view: toMinionView,
     target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
   });
 }
 
 /** Reads back a minion that was just written, so that the response includes its rule-based memberships. */
-export async function viewWritten(
+export async function readMinionView(
   estate: Estate,
   minion: Omit<MinionRecord, 'tick'>,
   { tick, incarnation }: Clock,
 ) {
-  return viewMinion(
+  return toMinionView(
     (await estate.store.getMinion(minion.master, minion.id)) ?? { ...minion, tick },
     incarnation,
   );

@@ -3,23 +3,23 @@ import { searchAudit } from '../audit/search.ts';
 import { listReferrers } from '../effects/referrers.ts';
 import { explainNow } from '../explain/explain.ts';
 import { forgetService } from '../health/optional-services.ts';
-import { reportHealth } from '../health/report.ts';
+import { buildHealthReport } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
-import { pageOptions, writeCursor } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { createMinionCounter, measureImpact } from '../minions/counts.ts';
-import type { Parts } from './parts.ts';
-import { pillarsOf } from './pillars.ts';
-import { viewVersion } from './versions.ts';
+import { createMinionCounter, measurePillarImpact } from '../minions/counts.ts';
+import type { RouteDeps } from './parts.ts';
+import { createPillarHandlers } from './pillars.ts';
+import { toVersionView } from './versions.ts';
 
 /**
  * Routes that summarize the estate and the installation: the audit log, health, counts and a minion's recent changes.
  */
-export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
+export function overviewRoutes({ estate, bus, examine }: RouteDeps): readonly Route[] {
   const countMinions = createMinionCounter(estate);
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, notes, routine, ...filter }, call }) => {
-      const { after, limit } = pageOptions({ limit: rows, cursor });
+      const { after, limit } = parsePageOptions({ limit: rows, cursor });
       const request = {
         ...filter,
         limit,
@@ -42,10 +42,10 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
         : search({ ...outcomeFields, ...newestFields })
             .catch(fallBackTo(outcomeFields))
             .catch(fallBackTo({})));
-      return { body: { ...page, next_cursor: writeCursor(next) } };
+      return { body: { ...page, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /health', async ({ principal, call }) => {
-      return { body: reportHealth(await examine(call), principal) };
+      return { body: buildHealthReport(await examine(call), principal) };
     }),
     implement('DELETE /health/services/:name', async ({ params, call }) => {
       await forgetService(estate.store, params.name, (await examine(call)).survey?.services);
@@ -53,10 +53,10 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
     }),
     implement('GET /counts', async () => ({ body: await countMinions() })),
     implement('GET /pillars/:pid/impact', async (input) => {
-      const pillar = await pillarsOf(estate).find(input);
+      const pillar = await createPillarHandlers(estate).find(input);
       const page = { after: undefined, limit: LIMITS.pageRows };
       const { rows } = await listReferrers(estate.store, pillar.name, page, () => true);
-      const impact = await measureImpact(estate.store, pillar);
+      const impact = await measurePillarImpact(estate.store, pillar);
       return { body: rows.length === 0 ? impact : { ...impact, used_by: rows } };
     }),
     implement('GET /masters/:master/minions/:id/changes', async ({ params: { master, id }, query, call }) => {
@@ -65,13 +65,18 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
       const { scopes } = await explainNow({ store, bus, call }, request, async () => []);
       const sinceMs = query.since === undefined ? 0 : Date.parse(query.since);
       const untilMs = query.until === undefined ? Number.POSITIVE_INFINITY : Date.parse(query.until);
-      const { rows, next } = await listRecentChanges(store, scopes, { sinceMs, untilMs }, pageOptions(query));
+      const { rows, next } = await listRecentChanges(
+        store,
+        scopes,
+        { sinceMs, untilMs },
+        parsePageOptions(query),
+      );
       const items = rows.map(({ version, previous }) => ({
         pid: version.pid,
-        ...viewVersion(version),
-        ...(previous === undefined ? {} : { previous: viewVersion(previous) }),
+        ...toVersionView(version),
+        ...(previous === undefined ? {} : { previous: toVersionView(previous) }),
       }));
-      return { body: { items, next_cursor: writeCursor(next) } };
+      return { body: { items, next_cursor: encodeCursor(next) } };
     }),
   ];
 }

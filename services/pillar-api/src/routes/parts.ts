@@ -1,29 +1,29 @@
 import type { Bus } from '@colonnade/bus';
-import { type Call, restartCall } from '@colonnade/contracts';
+import { type CallContext, restartCall } from '@colonnade/contracts';
 import type { DateWatch } from '@colonnade/service-kit/date-guard';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
-import type { Oidc } from '../auth/oidc.ts';
+import type { OidcVerifier } from '../auth/oidc.ts';
 import type { SignInSetup } from '../auth/sign-in-setup.ts';
 import type { PillarApiConfig } from '../config.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Changes } from '../estate/live-feed/changes.ts';
+import type { ChangeStreams } from '../estate/live-feed/changes.ts';
 import type { HistoryRetention } from '../estate/retention.ts';
-import type { Generator } from '../generated/generator.ts';
-import type { Examine } from '../health/examine.ts';
+import type { ValueGenerator } from '../generated/generator.ts';
+import type { HealthExaminer } from '../health/examine.ts';
 import type { Idempotency } from '../http/idempotency.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { StateEvidence } from '../minions/states/evidence.ts';
-import type { Schemas } from '../schemas/schemas.ts';
-import type { Rewrap } from '../secrets/rewrap/worker.ts';
-import type { Pace } from '../service-events/pace.ts';
-import type { Room } from '../service-events/room.ts';
+import type { SchemaEngine } from '../schemas/schemas.ts';
+import type { RewrapWorker } from '../secrets/rewrap/worker.ts';
+import type { EventPacer } from '../service-events/pace.ts';
+import type { StreamCapacity } from '../service-events/room.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
-import type { Events } from '../telemetry.ts';
+import type { Telemetry } from '../telemetry.ts';
 
 /** The dependencies of the routes. Each group of routes takes the ones it needs. */
-export type Parts = SignInSetup & {
+export type RouteDeps = SignInSetup & {
   estate: Estate;
   kms: Kms;
   dateGuard: DateWatch;
@@ -42,16 +42,19 @@ export type Parts = SignInSetup & {
   /** The rate limit on all other requests. */
   rates: RateLimiter;
   subscriptions: Subscriptions;
-  room: Room;
-  pace: Pace;
-  events: Pick<Events, 'serviceEvent' | 'eventPublished' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'>;
+  room: StreamCapacity;
+  pace: EventPacer;
+  events: Pick<
+    Telemetry,
+    'serviceEvent' | 'eventPublished' | 'inventoryFailed' | 'jobFailed' | 'signInFailed'
+  >;
   idempotency: Idempotency;
   retention: HistoryRetention;
-  rewrap: Rewrap;
-  generator: Generator;
+  rewrap: RewrapWorker;
+  generator: ValueGenerator;
   /** Undefined if no issuer is configured. */
-  oidc: Oidc | undefined;
-  changes: Changes;
+  oidc: OidcVerifier | undefined;
+  changes: ChangeStreams;
   config: Pick<
     PillarApiConfig,
     | 'masterSilenceS'
@@ -69,16 +72,16 @@ export type Parts = SignInSetup & {
     | 'oidcMaxTokenAgeS'
     | 'mongodbImportMaxMib'
   >;
-  schemas: Schemas;
-  eventSchemas: Schemas;
-  examine: Examine;
+  schemas: SchemaEngine;
+  eventSchemas: SchemaEngine;
+  examine: HealthExaminer;
   evidence: StateEvidence;
   references: ReferenceCache;
   identities: TaskIdentities;
 };
 
 /** An import or plan outlasts a request's time budget, so each of its calls to another service gets a fresh budget. */
-export function bulkParts(deps: Parts, call: Call) {
+export function buildBulkDeps(deps: RouteDeps, call: CallContext) {
   const { requestBudgetMs, store, mongodbImportMaxMib } = deps.config;
   const maxMib = store.kind === 'mongodb' ? mongodbImportMaxMib : undefined;
   return { ...deps, maxMib, newCall: () => restartCall(requestBudgetMs, call) };

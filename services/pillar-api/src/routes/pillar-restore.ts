@@ -1,5 +1,5 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   hasOutline,
   isWholeSecret,
@@ -11,48 +11,48 @@ import type { PillarDraft, PillarRecord, PillarVersion } from '@colonnade/estate
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargets } from '../auth/past-targets.ts';
-import { requireOn } from '../auth/rights.ts';
+import { requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Change } from '../estate/pipeline-types.ts';
+import type { ChangeRequest } from '../estate/pipeline-types.ts';
 import { planRenewal } from '../generated/outlived.ts';
-import { type Conditions, checkIfMatch, etagOf } from '../http/etag.ts';
+import { buildEtag, checkIfMatch, type Preconditions } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { findUndecryptable } from '../kms/kms-check.ts';
-import { requirePassed } from '../pipeline/checks/run.ts';
+import { assertChecksPassed } from '../pipeline/checks/run.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
-import type { Parts } from './parts.ts';
-import { refuseGenerated, withExistingPillarPath } from './pillars.ts';
+import type { RouteDeps } from './parts.ts';
+import { rejectIfGenerated, withExistingPillarPath } from './pillars.ts';
 import { findVersion } from './versions.ts';
-import { viewPillar } from './views.ts';
+import { toPillarView } from './views.ts';
 
 /**
  * Stores an earlier version's value as a new version at the pillar's current location. A deleted pillar comes back with
  * its original pid, name and target. A restore never turns a whole secret into another kind of pillar, or the reverse.
  */
-export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
+export function pillarRestoreRoutes({ estate, kms }: RouteDeps): readonly Route[] {
   return [
     implement(
       'POST /pillars/:pid/restore',
       async ({ principal, actor, params: { pid }, body, conditions, call }) => {
         const current = await findCurrentPillar(estate, pid, conditions);
-        await requireOn(principal, 'pillar:write', current);
+        await requirePermissionOn(principal, 'pillar:write', current);
         const version = await findVersion(estate.store, pid, body.tick, 'tick');
         await requirePastRights(estate, principal, version, current);
         checkRestorable(version, current);
-        refuseGenerated(version);
+        rejectIfGenerated(version);
         const { isSecret } = version;
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = current;
         const value = await resolveRestoredValue(kms, principal, version, current, call);
         const past = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
         const { draft, warnings, generate } = await planRenewal(estate.store, past);
-        const buildChange = (record: PillarDraft): Change => ({
+        const buildChange = (record: PillarDraft): ChangeRequest => ({
           door: 'pillar',
           actor,
           mutations: [{ kind: 'pillar.restore', expectTick: current.tick, record }],
         });
         // Check first, so that a refused restore issues no certificate.
-        if (generate) requirePassed(await estate.preview(buildChange(draft)));
+        if (generate) assertChecksPassed(await estate.preview(buildChange(draft)));
         const record = (await generate?.(kms, call)) ?? draft;
         const { clock, atMs } = await estate.submit(buildChange(record)).catch(async (error) => {
           throw await withExistingPillarPath(estate, record, error);
@@ -64,7 +64,7 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
           updatedAtMs: atMs,
           tick: clock.tick,
         };
-        const view = viewPillar({ ...record, ...metadata }, clock.incarnation);
+        const view = toPillarView({ ...record, ...metadata }, clock.incarnation);
         return { body: warnings.length === 0 ? view : { ...view, warnings } };
       },
     ),
@@ -82,20 +82,21 @@ async function requirePastRights(
   current: PillarRecord | PillarVersion,
 ): Promise<void> {
   const past = createPastTargets(estate.store, principal);
-  if ('op' in current) await requireOn(principal, 'pillar:write', await past.locateVersion(current));
+  if ('op' in current)
+    await requirePermissionOn(principal, 'pillar:write', await past.locateVersion(current));
   const source = await past.locateVersion(version);
-  await requireOn(principal, 'estate:read', source);
+  await requirePermissionOn(principal, 'estate:read', source);
   if (source.branch === undefined || !version.isSecret) return;
-  if (pillarAad(version) === pillarAad(current)) await requireOn(principal, 'pillar:write', source);
+  if (pillarAad(version) === pillarAad(current)) await requirePermissionOn(principal, 'pillar:write', source);
   else if (readOutline(version.value)?.sealed.length !== 0)
-    await requireOn(principal, 'secret:reveal', source);
+    await requirePermissionOn(principal, 'secret:reveal', source);
 }
 
 /** Finds the pillar and checks the preconditions: If-Match if it exists, or If-None-Match: * if it was deleted. */
 async function findCurrentPillar(
   estate: Estate,
   pid: string,
-  conditions: Conditions,
+  conditions: Preconditions,
 ): Promise<PillarRecord | PillarVersion> {
   const pillar = await estate.store.getPillar(pid);
   if (pillar !== undefined) {
@@ -103,7 +104,7 @@ async function findCurrentPillar(
       throw new ColonnadeError('precondition_failed', 'the pillar already exists', {
         field: 'If-None-Match',
       });
-    checkIfMatch(conditions, etagOf(pid, await estate.incarnation(), pillar.tick));
+    checkIfMatch(conditions, buildEtag(pid, await estate.incarnation(), pillar.tick));
     return pillar;
   }
   const last = await estate.store.getVersion(pid);
@@ -146,7 +147,7 @@ async function resolveRestoredValue(
   principal: Principal,
   version: PillarVersion,
   current: PillarContext,
-  call: Call,
+  call: CallContext,
 ): Promise<Value> {
   if (!version.isSecret) return version.value;
   if (pillarAad(version) !== pillarAad(current))

@@ -9,39 +9,39 @@ import {
   type PillarView,
   readOutline,
 } from '@colonnade/contracts';
-import type { Clock, PillarPlace, PillarRecord } from '@colonnade/estate-store';
-import { fromPlain, typeOfValue, type Value } from '@colonnade/value';
-import { GENERATED_PREFIX, outlineOf } from '@colonnade/value/outline';
+import type { Clock, PillarAddress, PillarRecord } from '@colonnade/estate-store';
+import { fromPlain, getValueType, type Value } from '@colonnade/value';
+import { GENERATED_PREFIX, valueToOutline } from '@colonnade/value/outline';
 import { readProposedPillar } from '../approvals/proposed-secrets.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { createPastTargets } from '../auth/past-targets.ts';
-import { requireNamePermission, requireOn, requirePermission } from '../auth/rights.ts';
+import { requireNamePermission, requirePermission, requirePermissionOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { annotate, summarise } from '../estate/reasons.ts';
-import { refuse } from '../estate/refuse.ts';
-import { requireListed, resolveTarget } from '../estate/target.ts';
-import { shownContent } from '../estate/view-fields.ts';
-import { findOrphans } from '../generated/find.ts';
-import { asFailedCreate } from '../http/etag.ts';
-import { type Draft, recordsOf } from '../http/records.ts';
-import { type Input, implement, type Route } from '../http/route.ts';
+import { annotateAudit, recordAuditSummary } from '../estate/reasons.ts';
+import { createFieldError } from '../estate/refuse.ts';
+import { requireListedEnv, resolveTarget } from '../estate/target.ts';
+import { toDisplayContent } from '../estate/view-fields.ts';
+import { findOrphanedValues } from '../generated/find.ts';
+import { toCreatePreconditionError } from '../http/etag.ts';
+import { type ChangeDraft, createRecordHandlers } from '../http/records.ts';
+import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import { findFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
-import { openStored, sealForStore } from '../secrets/seal.ts';
-import { findTypes } from '../secrets/types.ts';
+import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
+import { fetchSecretTypes } from '../secrets/types.ts';
 import { unsealValue } from '../secrets/unseal.ts';
-import type { Parts } from './parts.ts';
-import { viewPillar } from './views.ts';
+import type { RouteDeps } from './parts.ts';
+import { toPillarView } from './views.ts';
 
 /** Routes to create, read, update and delete a pillar, compatible with Salt.Box. */
-export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Route[] {
-  const pillars = pillarsOf(estate);
+export function pillarRoutes({ estate, kms, idempotency }: RouteDeps): readonly Route[] {
+  const pillars = createPillarHandlers(estate);
   return [
     implement('POST /pillars', async (input) => {
       const { principal, body, conditions } = input;
       checkCreatedBy(body, principal);
-      checkNewName(body.name);
+      assertNameNotReserved(body.name);
       let createdView: PillarView | undefined;
       const { replayed, view } = await idempotency.once(
         input,
@@ -58,7 +58,10 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
               idempotency: buildReplayRow(replayData),
             })
             .catch(async (error) => {
-              throw asFailedCreate(await withExistingPillarPath(estate, record, error), conditions);
+              throw toCreatePreconditionError(
+                await withExistingPillarPath(estate, record, error),
+                conditions,
+              );
             });
           if (!result.replayed) createdView = toNewPillarView(record, principal.sub, result);
           return { result, kept: replayData };
@@ -94,7 +97,7 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
     implement('GET /pillars/:pid', pillars.get),
     implement(
       'DELETE /pillars/:pid',
-      pillarsOf(estate, { takesGenerated: true }).remove(async (pillar, { principal }) => {
+      createPillarHandlers(estate, { takesGenerated: true }).remove(async (pillar, { principal }) => {
         await requireDeletable(estate, principal, pillar);
         return {
           door: 'pillar',
@@ -107,17 +110,17 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
 }
 
 /** Shared lookup, permission checks and response format for the routes that act on one pillar. */
-export function pillarsOf(estate: Estate, { takesGenerated = false } = {}) {
-  return recordsOf(estate, {
+export function createPillarHandlers(estate: Estate, { takesGenerated = false } = {}) {
+  return createRecordHandlers(estate, {
     what: 'pillar',
     find: ({ pid }: { pid: string }) => estate.store.getPillar(pid),
-    view: viewPillar,
+    view: toPillarView,
     target: (pillar) => pillar,
     checkChange(principal, pillar) {
       requireNamePermission(principal, pillar.name);
-      if (!takesGenerated) refuseGenerated(pillar);
+      if (!takesGenerated) rejectIfGenerated(pillar);
     },
-    large: { cursorOf: ({ pid }) => pid, shown: shownContent },
+    large: { cursorOf: ({ pid }) => pid, shown: toDisplayContent },
   });
 }
 
@@ -127,7 +130,7 @@ function withValue(
   value: Value,
   isSecret: boolean,
   purgesHistory = false,
-): Draft & { record: PillarRecord } {
+): ChangeDraft & { record: PillarRecord } {
   const { pid, tick: expectTick } = pillar;
   const record = { ...pillar, value, isSecret };
   return {
@@ -139,14 +142,14 @@ function withValue(
 }
 
 async function draftPillar(
-  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
-  input: Input<unknown, unknown, PillarCreate>,
+  { estate, kms }: Pick<RouteDeps, 'estate' | 'kms'>,
+  input: HandlerInput<unknown, unknown, PillarCreate>,
 ) {
   const { body } = input;
   const target = await resolveTarget(estate.store, body, input.principal.sub);
   const context = { ...target, name: body.name };
-  await requireOn(input.principal, 'pillar:write', context);
-  await requireListed(estate.store, body.env);
+  await requirePermissionOn(input.principal, 'pillar:write', context);
+  await requireListedEnv(estate.store, body.env);
   const content = readContent(body);
   if ('outline' in content) {
     const { value, isSecret } = await prepareOutline(kms, input, context, undefined, content);
@@ -163,15 +166,16 @@ function readContent(
   body: PillarCreate,
 ): { value: Value } | { outline: Value; hidden?: boolean | undefined } {
   const { value, outline, hidden, is_secret: isSecret } = body;
-  if (outline !== undefined && value !== undefined) throw refuse('outline', 'send either value or outline');
+  if (outline !== undefined && value !== undefined)
+    throw createFieldError('outline', 'send either value or outline');
   if (isSecret && (outline !== undefined || hidden))
-    throw refuse(
+    throw createFieldError(
       'is_secret',
       'cannot be combined with outline or hidden; mark the secret fields with "!secret"',
     );
   if (outline !== undefined) return { outline, hidden };
-  if (value === undefined) throw refuse('value', 'is missing');
-  return hidden ? { outline: outlineOf(value), hidden } : { value };
+  if (value === undefined) throw createFieldError('value', 'is missing');
+  return hidden ? { outline: valueToOutline(value), hidden } : { value };
 }
 
 /**
@@ -179,7 +183,7 @@ function readContent(
  */
 export async function withExistingPillarPath(
   estate: Estate,
-  place: PillarPlace,
+  place: PillarAddress,
   error: unknown,
 ): Promise<unknown> {
   if (!(error instanceof ColonnadeError) || error.code !== 'already_exists') return error;
@@ -202,7 +206,7 @@ function toNewPillarView(
     updatedAtMs: atMs,
     tick: clock.tick,
   };
-  return viewPillar({ ...record, ...metadata }, clock.incarnation);
+  return toPillarView({ ...record, ...metadata }, clock.incarnation);
 }
 
 /**
@@ -213,8 +217,8 @@ async function readCreatedView(estate: Estate, principal: Principal, replayData:
   const [firstVersion] = await estate.store.listVersions(pid, { after: 0, limit: 1 });
   if (firstVersion?.tick !== tick || firstVersion.purged)
     throw new ColonnadeError('not_found', 'an earlier request created the pillar, but its history is gone');
-  await requireOn(principal, 'pillar:write', firstVersion);
-  return viewPillar(firstVersion, await estate.incarnation());
+  await requirePermissionOn(principal, 'pillar:write', firstVersion);
+  return toPillarView(firstVersion, await estate.incarnation());
 }
 
 /** As in Salt.Box, `created_by` must be the caller. */
@@ -228,14 +232,14 @@ function checkCreatedBy(body: PillarCreate, principal: Principal): void {
  * Checks that a name chosen by a user is not reserved.
  * @throws ColonnadeError `unprocessable`
  */
-export function checkNewName(name: string): void {
+export function assertNameNotReserved(name: string): void {
   if (!name.startsWith(GENERATED_PREFIX)) return;
   const reason = `name: names that begin with ${GENERATED_PREFIX} are reserved for values created by !generate`;
   throw new ColonnadeError('unprocessable', reason, { field: 'name' });
 }
 
 /** @throws ColonnadeError `conflict` for a minion's own generated value */
-export function refuseGenerated({ value }: Pick<PillarRecord, 'value'>): void {
+export function rejectIfGenerated({ value }: Pick<PillarRecord, 'value'>): void {
   if (readOutline(value)?.generated !== true) return;
   throw new ColonnadeError(
     'conflict',
@@ -249,7 +253,7 @@ export async function requireDeletable(
   principal: Principal,
   pillar: PillarRecord,
 ): Promise<void> {
-  if ((await findOrphans(estate.store, [pillar])).length === 0) return refuseGenerated(pillar);
+  if ((await findOrphanedValues(estate.store, [pillar])).length === 0) return rejectIfGenerated(pillar);
   requirePermission(principal.access.whole, 'pillar:purge-history');
 }
 
@@ -277,9 +281,9 @@ const MAX_AUDITED_FIELDS = 200;
 /**
  * Routes for secrets: seal, unseal, replace and reveal. Only the first two switch a pillar between plain and secret.
  */
-export function secrecyRoutes(deps: Parts): readonly Route[] {
+export function secretRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, kms } = deps;
-  const pillars = pillarsOf(estate);
+  const pillars = createPillarHandlers(estate);
   return [
     // The store purges plain values from the history in the same transaction.
     implement(
@@ -295,14 +299,14 @@ export function secrecyRoutes(deps: Parts): readonly Route[] {
     implement('POST /pillars/:pid/unseal', async (input) => {
       requirePermission(input.principal.permissions, 'pillar:write');
       const unseal = pillars.change(async (pillar, { principal, actor, body = {} }: typeof input) => {
-        await requireOn(principal, 'secret:reveal', pillar);
+        await requirePermissionOn(principal, 'secret:reveal', pillar);
         if (body.field === undefined && body.except === undefined) rejectIfOutline(pillar);
         if (!pillar.isSecret)
           throw new ColonnadeError('conflict', 'this pillar is not a secret', { reason: 'not_secret' });
         const unsealed = await unsealValue(kms, input, pillar, body);
         if (actor.way !== 'propose') return withValue(pillar, unsealed.value, unsealed.isSecret);
         // Every viewer can read a proposal, so it keeps the ciphertext and only names the step.
-        summarise('decrypted when applied');
+        recordAuditSummary('decrypted when applied');
         const { pid, tick, value } = pillar;
         const deferred = { step: 'unseal', tick, ...body } as const;
         return {
@@ -329,13 +333,17 @@ export function secrecyRoutes(deps: Parts): readonly Route[] {
     ),
     implement('GET /pillars/:pid/type', async (input) => {
       const pillar = await pillars.find(input);
-      if (!pillar.isSecret) return { body: { type: typeOfValue(pillar.value) } };
+      if (!pillar.isSecret) return { body: { type: getValueType(pillar.value) } };
       const outline = readOutline(pillar.value);
       if (outline !== undefined)
         return {
           body: { type: await findFieldType(kms, pillar, outline, input.query.field ?? '', input.call) },
         };
-      const [type = null] = await findTypes(kms, [{ context: pillar, value: pillar.value }], input.call);
+      const [type = null] = await fetchSecretTypes(
+        kms,
+        [{ context: pillar, value: pillar.value }],
+        input.call,
+      );
       return { body: { type } };
     }),
     // The response is sent only after its audit record is written (see audit.ts), and is never stored.
@@ -351,12 +359,12 @@ export function secrecyRoutes(deps: Parts): readonly Route[] {
           `this pillar is not a secret: GET /pillars/${pid} shows its value`,
           { reason: 'not_secret' },
         );
-      annotate({ [AUDIT_REVEALED_CLOCK]: String(clock) });
+      annotateAudit({ [AUDIT_REVEALED_CLOCK]: String(clock) });
       const { field } = input.query;
       const outline = readOutline(pillar.value);
       if (outline !== undefined) {
         const { value, ids } = await revealField(kms, input, pillar, outline, field ?? '');
-        if (ids.length <= MAX_AUDITED_FIELDS) annotate({ [AUDIT_REVEALED_FIELDS]: ids.join(' ') });
+        if (ids.length <= MAX_AUDITED_FIELDS) annotateAudit({ [AUDIT_REVEALED_FIELDS]: ids.join(' ') });
         return { body: { pid, name, value, clock } };
       }
       if (field !== undefined)
@@ -364,7 +372,7 @@ export function secrecyRoutes(deps: Parts): readonly Route[] {
           'conflict',
           'this pillar is encrypted as a whole: reveal it without a field',
         );
-      return { body: { pid, name, value: await openStored(kms, input, pillar), clock } };
+      return { body: { pid, name, value: await decryptStoredValue(kms, input, pillar), clock } };
     }),
   ];
 }
@@ -373,19 +381,20 @@ export function secrecyRoutes(deps: Parts): readonly Route[] {
  * Returns a pillar as a proposal would write it. Revealing a secret that the proposal moves needs permission at both
  * locations, because the move is not approved yet.
  */
-async function findProposedPillar(deps: Parts, principal: Principal, id: string, pid: string) {
+async function findProposedPillar(deps: RouteDeps, principal: Principal, id: string, pid: string) {
   const { before, after, tick, since, isTransfer } = await readProposedPillar(deps, id, pid);
-  annotate({ [AUDIT_PROPOSAL]: id });
-  for (const pillar of [before ?? after, after]) await requireOn(principal, 'secret:reveal', pillar);
+  annotateAudit({ [AUDIT_PROPOSAL]: id });
+  for (const pillar of [before ?? after, after])
+    await requirePermissionOn(principal, 'secret:reveal', pillar);
   const past = createPastTargets(deps.estate.store, principal);
-  await requireOn(principal, 'secret:reveal', await past.locateAt(after, since));
+  await requirePermissionOn(principal, 'secret:reveal', await past.locateAt(after, since));
   if (isTransfer) {
     // The source's ID may have been reused too. If retention has removed the version, its ancestors are unknown.
     const version = await deps.estate.store.getVersionBefore(pid, since + 1);
     const place = before ?? after;
     const source = version ? await past.locateVersion(version) : { ...place, branch: [place.tgtId] };
-    await requireOn(principal, 'secret:reveal', source);
+    await requirePermissionOn(principal, 'secret:reveal', source);
   }
-  summarise(`${after.name}, as in proposal ${id}`);
+  recordAuditSummary(`${after.name}, as in proposal ${id}`);
   return { ...after, tick };
 }

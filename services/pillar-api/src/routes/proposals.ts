@@ -3,90 +3,90 @@ import {
   AUDIT_PROPOSAL,
   AUDIT_RESULT,
   ColonnadeError,
-  missing,
+  missingRecordOptions,
   type ProposalPlan,
   type ProposalView,
 } from '@colonnade/contracts';
-import { isMet, prepareApply, type Transition } from '../approvals/apply.ts';
-import { mayRunDeferred } from '../approvals/deferred.ts';
+import { hasEnoughApprovals, type ProposalTransition, prepareApply } from '../approvals/apply.ts';
+import { canRunDeferredSteps } from '../approvals/deferred.ts';
 import { describeChanges } from '../approvals/describe.ts';
-import { asReviewed, createEmergencyReader } from '../approvals/emergencies.ts';
-import { annotateHeld } from '../approvals/gate.ts';
-import { notesOnProposal } from '../approvals/notes.ts';
-import { describeOutdated, notesOnOutdated, viewCurrent } from '../approvals/outdated.ts';
-import { nameOf } from '../approvals/people.ts';
-import { notOpen, type Planned, planProposal } from '../approvals/plan.ts';
+import { createEmergencyReader, toReviewedProtection } from '../approvals/emergencies.ts';
+import { annotateHeldWrite } from '../approvals/gate.ts';
+import { buildProposalNotes } from '../approvals/notes.ts';
+import { buildOutdatedNotes, describeChangesFromBase, viewCurrentProposal } from '../approvals/outdated.ts';
+import { getPersonName } from '../approvals/people.ts';
+import { createNotOpenError, type PlannedProposal, planProposal } from '../approvals/plan.ts';
 import {
-  acknowledge,
-  authorsOf,
+  acknowledgeEmergency,
+  buildProposalWrite,
   endProposal,
   isWaiting,
+  listAuthors,
   type Proposal,
-  putProposal,
   viewProposal,
 } from '../approvals/proposal.ts';
 import { listProposedSecrets } from '../approvals/proposed-secrets.ts';
 import {
+  canReadEstate,
   findAcknowledgeable,
+  findApprovalRefusal,
+  findCloseRefusal,
   isAuthor,
   type Reviewer,
-  readsAll,
-  refuseApproval,
-  refuseClose,
 } from '../approvals/rights.ts';
-import { planWithStanding, refuseApplier } from '../approvals/standing.ts';
-import { readWritten } from '../approvals/written.ts';
+import { findApplierRefusal, planWithCurrentRights } from '../approvals/standing.ts';
+import { readWrittenChanges } from '../approvals/written.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import { personOf } from '../auth/person.ts';
+import { resolvePerson } from '../auth/person.ts';
 import { viewOutcome } from '../effects/coverage.ts';
-import { actorNamed } from '../estate/pipeline-types.ts';
-import { annotate, currentReason } from '../estate/reasons.ts';
-import { readProposal } from '../estate/stored-proposals.ts';
+import { createNamedActor } from '../estate/pipeline-types.ts';
+import { annotateAudit, getCurrentReason } from '../estate/reasons.ts';
+import { parseProposal } from '../estate/stored-proposals.ts';
 import { separateMoves } from '../git/change-rows.ts';
-import { warnOfDrift } from '../git/owners.ts';
-import { createTurns } from '../git/turns.ts';
-import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
-import { type InputOf, implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import { findDriftWarnings } from '../git/owners.ts';
+import { createRequestQueue } from '../git/turns.ts';
+import { encodeCursor, fillPage, parsePageOptions } from '../http/pages.ts';
+import { implement, type OperationInput, type Route } from '../http/route.ts';
+import type { RouteDeps } from './parts.ts';
 
-type Input = Pick<InputOf<'GET /proposals/:id'>, 'principal' | 'params'>;
+type Input = Pick<OperationInput<'GET /proposals/:id'>, 'principal' | 'params'>;
 
 /** Routes for proposals, which are writes that wait for a second person's approval. */
-export function proposalRoutes(deps: Parts): readonly Route[] {
+export function proposalRoutes(deps: RouteDeps): readonly Route[] {
   const { estate, config, signInSettings } = deps;
-  const enqueue = createTurns();
+  const enqueue = createRequestQueue();
   const readEmergencies = createEmergencyReader(estate);
   const getPermissionDeps = () => ({ store: estate.store, references: deps.references });
   const plan = (proposal: Proposal) =>
     enqueue(proposal.id, () =>
-      planWithStanding(getPermissionDeps(), proposal, async (candidate) =>
+      planWithCurrentRights(getPermissionDeps(), proposal, async (candidate) =>
         planProposal(deps, candidate, await readEmergencies()),
       ),
     );
   const isVisible = (principal: Principal, proposal: Proposal) =>
-    readsAll(principal) || isAuthor(principal, proposal);
+    canReadEstate(principal) || isAuthor(principal, proposal);
 
   async function find({
     principal,
     params: { id },
   }: Input): Promise<{ proposal: Proposal; reviewer: Reviewer }> {
     const record = await estate.store.getProposal(id);
-    const proposal = record && readProposal(record);
+    const proposal = record && parseProposal(record);
     if (proposal === undefined || !isVisible(principal, proposal))
-      throw new ColonnadeError('not_found', 'there is no such proposal', missing('proposal'));
-    annotate({ [AUDIT_PROPOSAL]: id });
+      throw new ColonnadeError('not_found', 'there is no such proposal', missingRecordOptions('proposal'));
+    annotateAudit({ [AUDIT_PROPOSAL]: id });
     return {
       proposal,
-      reviewer: { principal, signInSettings, person: await personOf(estate.store, principal) },
+      reviewer: { principal, signInSettings, person: await resolvePerson(estate.store, principal) },
     };
   }
 
   /** Updates a proposal, and retries if someone else changed it first. */
   async function updateProposal(
     input: Input,
-    buildTransition: (proposal: Proposal, reviewer: Reviewer) => Promise<Transition | ColonnadeError>,
+    buildTransition: (proposal: Proposal, reviewer: Reviewer) => Promise<ProposalTransition | ColonnadeError>,
   ) {
-    let transition!: Transition;
+    let transition!: ProposalTransition;
     const { clock } = await estate.submit(async () => {
       const { proposal, reviewer } = await find(input);
       const next = await buildTransition(proposal, reviewer);
@@ -104,31 +104,36 @@ export function proposalRoutes(deps: Parts): readonly Route[] {
   async function planAndAnnotate(proposal: Proposal, { person }: Reviewer) {
     const planned = await plan(proposal);
     const protections = planned.needs.map(({ protection }) => protection);
-    annotate({ [AUDIT_DIGEST]: planned.digest });
-    annotateHeld(protections, person);
+    annotateAudit({ [AUDIT_DIGEST]: planned.digest });
+    annotateHeldWrite(protections, person);
     return { planned, protections };
   }
 
   return [
     implement('GET /proposals', async ({ principal, query }) => {
       const { rows, next } = await fillPage<Proposal, string>(
-        pageOptions(query),
+        parsePageOptions(query),
         async (page) => {
           const storedPage = await estate.store.listProposals(query.state, page);
-          return { ...storedPage, rows: storedPage.rows.map(readProposal) };
+          return { ...storedPage, rows: storedPage.rows.map(parseProposal) };
         },
         (proposal) => isVisible(principal, proposal),
         ({ id }) => id,
         ({ changes }) => changes.map(({ scope, path }) => scope + path),
       );
       const items: ProposalView[] = [];
-      for (const proposal of rows) items.push(await viewCurrent(estate.store, proposal));
-      return { body: { items, next_cursor: writeCursor(next) } };
+      for (const proposal of rows) items.push(await viewCurrentProposal(estate.store, proposal));
+      return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /proposals/:id', async (input) => {
       const { proposal } = await find(input);
-      const writtenChanges = await readWritten(estate.store, input.principal, proposal, config.compatibility);
-      return { body: { ...(await viewCurrent(estate.store, proposal)), written: writtenChanges } };
+      const writtenChanges = await readWrittenChanges(
+        estate.store,
+        input.principal,
+        proposal,
+        config.compatibility,
+      );
+      return { body: { ...(await viewCurrentProposal(estate.store, proposal)), written: writtenChanges } };
     }),
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
@@ -136,30 +141,32 @@ export function proposalRoutes(deps: Parts): readonly Route[] {
       const { mutations = [], records = [], pillars = [] } = planned.outcome ?? {};
       const rows = planned.outcome
         ? await describeChanges(estate.store, records, config.compatibility)
-        : await describeOutdated(
+        : await describeChangesFromBase(
             estate.store,
             planned.content,
-            readsAll(input.principal),
+            canReadEstate(input.principal),
             config.compatibility,
           );
-      const notes = readsAll(input.principal)
-        ? [...(await notesOnProposal(deps, proposal, records)), ...(planned.facts?.notes ?? [])]
+      const notes = canReadEstate(input.principal)
+        ? [...(await buildProposalNotes(deps, proposal, records)), ...(planned.facts?.notes ?? [])]
         : [];
-      if (!planned.outcome && readsAll(input.principal))
-        notes.push(...(await notesOnOutdated(estate.store, planned.content)));
+      if (!planned.outcome && canReadEstate(input.principal))
+        notes.push(...(await buildOutdatedNotes(estate.store, planned.content)));
       // An outdated proposal's pillars may have moved to places that its author cannot read.
       const visibleMutations =
-        planned.outcome || !readsAll(input.principal) ? mutations : planned.content.mutations;
+        planned.outcome || !canReadEstate(input.principal) ? mutations : planned.content.mutations;
       const secrets = await listProposedSecrets(estate.store, visibleMutations);
       const canApply =
         !planned.problem &&
-        !(await refuseApplier(getPermissionDeps(), reviewer, proposal, planned)) &&
-        (await mayRunDeferred(estate.store, input.principal, mutations));
+        !(await findApplierRefusal(getPermissionDeps(), reviewer, proposal, planned)) &&
+        (await canRunDeferredSteps(estate.store, input.principal, mutations));
       const view = toPlanView(planned, proposal, reviewer, canApply);
       const outcomeView = viewOutcome(view.effects, planned.outcome);
       const { fileSecrets } = proposal;
       const drift =
-        outcomeView && proposal.repository === undefined ? await warnOfDrift(estate.store, pillars) : [];
+        outcomeView && proposal.repository === undefined
+          ? await findDriftWarnings(estate.store, pillars)
+          : [];
       const outcome = outcomeView && {
         ...outcomeView,
         warnings: drift.length === 0 ? outcomeView.warnings : [...drift, ...(outcomeView.warnings ?? [])],
@@ -172,7 +179,7 @@ export function proposalRoutes(deps: Parts): readonly Route[] {
       updateProposal(input, async (proposal, reviewer) => {
         const { planned, protections } = await planAndAnnotate(proposal, reviewer);
         const { digest, problem } = planned;
-        const refusal = problem ?? refuseApproval(reviewer, proposal, protections);
+        const refusal = problem ?? findApprovalRefusal(reviewer, proposal, protections);
         if (refusal !== undefined) return refusal;
         if (digest !== input.body.digest)
           return new ColonnadeError(
@@ -180,28 +187,33 @@ export function proposalRoutes(deps: Parts): readonly Route[] {
             'the plan has changed since you read it; read it again',
           );
         const { person } = reviewer;
-        const others = proposal.approvals.filter((approval) => nameOf(approval.person) !== nameOf(person));
-        const approvals = [...others, { person, digest, atMs: Date.now(), reason: currentReason() }];
-        return transitionTo({ ...proposal, approvals }, { type: 'proposal.approved', by: nameOf(person) });
+        const others = proposal.approvals.filter(
+          (approval) => getPersonName(approval.person) !== getPersonName(person),
+        );
+        const approvals = [...others, { person, digest, atMs: Date.now(), reason: getCurrentReason() }];
+        return transitionTo(
+          { ...proposal, approvals },
+          { type: 'proposal.approved', by: getPersonName(person) },
+        );
       }),
     ),
     implement('POST /proposals/:id/apply', (input) =>
       updateProposal(input, async (proposal, reviewer) => {
         const { planned } = await planAndAnnotate(proposal, reviewer);
         const refusal =
-          planned.problem ?? (await refuseApplier(getPermissionDeps(), reviewer, proposal, planned));
+          planned.problem ?? (await findApplierRefusal(getPermissionDeps(), reviewer, proposal, planned));
         return refusal ?? (await prepareApply(deps, proposal, planned, input));
       }),
     ),
     implement('POST /proposals/:id/close', (input) =>
       updateProposal(input, async (proposal, reviewer) => {
-        if (proposal.state !== 'open') return notOpen(proposal);
+        if (proposal.state !== 'open') return createNotOpenError(proposal);
         const by = input.principal.sub;
         const resolution = isAuthor(input.principal, proposal) ? 'withdrawn' : 'rejected';
-        const closed = endProposal(proposal, 'closed', by, currentReason(), resolution);
-        const finish = async () => annotate({ [AUDIT_RESULT]: resolution });
+        const closed = endProposal(proposal, 'closed', by, getCurrentReason(), resolution);
+        const finish = async () => annotateAudit({ [AUDIT_RESULT]: resolution });
         const next = { ...transitionTo(closed, { type: 'proposal.closed', by }), finish };
-        return refuseClose(reviewer, proposal, proposal.protections) ?? next;
+        return findCloseRefusal(reviewer, proposal, proposal.protections) ?? next;
       }),
     ),
     implement('POST /proposals/:id/acknowledge', (input) =>
@@ -213,14 +225,16 @@ export function proposalRoutes(deps: Parts): readonly Route[] {
           );
         const by = input.principal.sub;
         const emergencies = await readEmergencies();
-        const protections = proposal.protections.map((protection) => asReviewed(protection, emergencies));
+        const protections = proposal.protections.map((protection) =>
+          toReviewedProtection(protection, emergencies),
+        );
         const ids = findAcknowledgeable(
           reviewer,
           { ...proposal, protections },
           await estate.store.listProtections(),
         );
         if (ids instanceof ColonnadeError) return ids;
-        const acknowledged = acknowledge(proposal, ids, by, currentReason());
+        const acknowledged = acknowledgeEmergency(proposal, ids, by, getCurrentReason());
         const next = transitionTo(acknowledged, { type: 'proposal.closed', by });
         return acknowledged.ended === undefined ? { ...next, change: { ...next.change, events: [] } } : next;
       }),
@@ -228,36 +242,39 @@ export function proposalRoutes(deps: Parts): readonly Route[] {
   ];
 }
 
-function transitionTo(proposal: Proposal, event: Parameters<typeof putProposal>[1]): Transition {
+function transitionTo(
+  proposal: Proposal,
+  event: Parameters<typeof buildProposalWrite>[1],
+): ProposalTransition {
   return {
     proposal,
-    change: { door: 'settings', actor: actorNamed(event.by), ...putProposal(proposal, event) },
+    change: { door: 'settings', actor: createNamedActor(event.by), ...buildProposalWrite(proposal, event) },
   };
 }
 
 function toPlanView(
-  { digest, facts, needs, problem }: Planned,
+  { digest, facts, needs, problem }: PlannedProposal,
   proposal: Proposal,
   reviewer: Reviewer,
   canApply: boolean,
 ): Omit<ProposalPlan, 'changes' | 'notes'> {
   const protections = needs.map(({ protection }) => protection);
-  const hasApproved = needs.some(({ approvedBy }) => approvedBy.includes(nameOf(reviewer.person)));
-  const visibleFacts = readsAll(reviewer.principal) ? facts : undefined;
+  const hasApproved = needs.some(({ approvedBy }) => approvedBy.includes(getPersonName(reviewer.person)));
+  const visibleFacts = canReadEstate(reviewer.principal) ? facts : undefined;
   return {
     digest,
     effects: visibleFacts?.effects,
     newly_protected: visibleFacts?.newlyProtected,
     more_paths: visibleFacts?.morePaths.length ? visibleFacts.morePaths : undefined,
-    authors: [...new Set(authorsOf(proposal).map(nameOf))],
+    authors: [...new Set(listAuthors(proposal).map(getPersonName))],
     needs: needs.map(({ protection: { id, approvers }, approvals, approvedBy }) => {
       return { protection: id, approvals, approvers: [...approvers], approved_by: approvedBy };
     }),
     problems: problem === undefined ? [] : [problem.message],
     may: {
-      approve: !problem && !hasApproved && !refuseApproval(reviewer, proposal, protections),
-      apply: canApply && needs.every(isMet),
-      close: !refuseClose(reviewer, proposal, proposal.protections),
+      approve: !problem && !hasApproved && !findApprovalRefusal(reviewer, proposal, protections),
+      apply: canApply && needs.every(hasEnoughApprovals),
+      close: !findCloseRefusal(reviewer, proposal, proposal.protections),
     },
   };
 }

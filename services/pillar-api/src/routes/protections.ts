@@ -1,19 +1,19 @@
 import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
-import { type ProtectionDraft, type ProtectionRecord, wholeRecord } from '@colonnade/estate-store';
+import { type ProtectionDraft, type ProtectionRecord, requireAllFields } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { notesOnProtection } from '../approvals/notes.ts';
-import { isLive } from '../auth/api-token.ts';
-import { estateEvent } from '../estate/estate-events.ts';
-import { checkPut, etagOf } from '../http/etag.ts';
-import { cutPage } from '../http/pages.ts';
-import { recordsOf } from '../http/records.ts';
+import { buildProtectionNotes } from '../approvals/notes.ts';
+import { isTokenLive } from '../auth/api-token.ts';
+import { buildEstateEvent } from '../estate/estate-events.ts';
+import { buildEtag, checkPutPreconditions } from '../http/etag.ts';
+import { slicePage } from '../http/pages.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** Routes for protections, which require approval for any change that affects certain minions. */
-export function protectionRoutes(deps: Parts): readonly Route[] {
+export function protectionRoutes(deps: RouteDeps): readonly Route[] {
   const { estate } = deps;
-  const protections = recordsOf(estate, {
+  const protections = createRecordHandlers(estate, {
     what: 'protection',
     find: ({ id }: { id: string }) => estate.store.getProtection(id),
     view: toProtectionView,
@@ -21,7 +21,11 @@ export function protectionRoutes(deps: Parts): readonly Route[] {
   return [
     implement('PUT /protections/:id', async ({ actor, params: { id }, body, conditions }) => {
       const before = await estate.store.getProtection(id);
-      checkPut('protection', conditions, before && toProtectionView(before, await estate.incarnation()).etag);
+      checkPutPreconditions(
+        'protection',
+        conditions,
+        before && toProtectionView(before, await estate.incarnation()).etag,
+      );
       const record = draftProtection(id, body);
       await requireApprovers(deps, record);
       const { clock } = await estate.submit({
@@ -33,7 +37,7 @@ export function protectionRoutes(deps: Parts): readonly Route[] {
       const saved = { ...record, createdTick: before?.createdTick ?? clock.tick, tick: clock.tick };
       const view = {
         ...toProtectionView(saved, clock.incarnation),
-        notes: await notesOnProtection(deps, saved),
+        notes: await buildProtectionNotes(deps, saved),
       };
       return before === undefined
         ? { body: view, location: `/protections/${id}` }
@@ -41,7 +45,7 @@ export function protectionRoutes(deps: Parts): readonly Route[] {
     }),
     implement(
       'GET /protections',
-      protections.list(async (page) => cutPage(await estate.store.listProtections(), page, ({ id }) => id)),
+      protections.list(async (page) => slicePage(await estate.store.listProtections(), page, ({ id }) => id)),
     ),
     implement('GET /protections/:id', protections.get),
     implement(
@@ -56,7 +60,7 @@ export function protectionRoutes(deps: Parts): readonly Route[] {
 }
 
 function changedEvent(id: string, isDeleted: boolean) {
-  return estateEvent('protection.changed', `/protections/${id}`, { id, is_deleted: isDeleted });
+  return buildEstateEvent('protection.changed', `/protections/${id}`, { id, is_deleted: isDeleted });
 }
 
 /** @throws ColonnadeError `unprocessable` */
@@ -68,7 +72,7 @@ function draftProtection(id: string, body: Decoded<'PUT /protections/:id', 'body
     throw new ColonnadeError('unprocessable', 'approvals: cannot exceed the number of approvers', {
       field: 'approvals',
     });
-  return wholeRecord('protection.put', {
+  return requireAllFields('protection.put', {
     id,
     ...(collection === null ? {} : { collection }),
     approvers,
@@ -85,7 +89,7 @@ function draftProtection(id: string, body: Decoded<'PUT /protections/:id', 'body
  * @throws ColonnadeError `unprocessable`
  */
 async function requireApprovers(
-  { estate, signInSettings, oidc }: Parts,
+  { estate, signInSettings, oidc }: RouteDeps,
   { approvers, approvals }: ProtectionDraft,
 ) {
   const toError = (reason: string) =>
@@ -97,7 +101,7 @@ async function requireApprovers(
     throw toError(`people sign in with their email addresses, and ${nonEmailName} is not one`);
   // With an issuer, the names cannot be checked, because only the issuer knows its users.
   if (people !== undefined || oidc !== undefined) return;
-  const liveTokens = (await estate.store.listTokens()).filter((token) => isLive(token, Date.now()));
+  const liveTokens = (await estate.store.listTokens()).filter((token) => isTokenLive(token, Date.now()));
   const unknown = approvers.filter((name) => !liveTokens.some(({ sub }) => sub === name));
   if (approvers.length - unknown.length < approvals)
     throw toError(
@@ -120,6 +124,6 @@ function toProtectionView(
     on_call: [...protection.onCall],
     tokens: [...protection.tokens],
     clock: tick,
-    etag: etagOf(`protection:${id}`, incarnation, tick),
+    etag: buildEtag(`protection:${id}`, incarnation, tick),
   };
 }

@@ -1,15 +1,20 @@
-import { selectOn } from '../auth/rights.ts';
+import { createPermissionFilter } from '../auth/rights.ts';
 import { listReferrers } from '../effects/referrers.ts';
-import { pageOptions, writeCursor } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
-export function referenceRoutes({ estate }: Parts): readonly Route[] {
+export function referenceRoutes({ estate }: RouteDeps): readonly Route[] {
   return [
     implement('GET /references', async ({ principal, permission, query }) => {
-      const isVisible = await selectOn(principal, permission);
-      const { rows, next } = await listReferrers(estate.store, query.name, pageOptions(query), isVisible);
-      return { body: { items: rows, next_cursor: writeCursor(next) } };
+      const isVisible = await createPermissionFilter(principal, permission);
+      const { rows, next } = await listReferrers(
+        estate.store,
+        query.name,
+        parsePageOptions(query),
+        isVisible,
+      );
+      return { body: { items: rows, next_cursor: encodeCursor(next) } };
     }),
   ];
 }

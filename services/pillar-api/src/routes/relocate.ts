@@ -1,33 +1,33 @@
 import type { PillarView } from '@colonnade/contracts';
-import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
-import { requireOn } from '../auth/rights.ts';
-import { moveNotes } from '../estate/audit-changes.ts';
+import type { PillarAddress, PillarRecord } from '@colonnade/estate-store';
+import { requirePermissionOn } from '../auth/rights.ts';
+import { buildMoveAnnotations } from '../estate/audit-changes.ts';
 import type { Estate } from '../estate/estate.ts';
-import { annotate } from '../estate/reasons.ts';
-import { requireListed, resolveTarget } from '../estate/target.ts';
-import { type Input, implement, type Route } from '../http/route.ts';
+import { annotateAudit } from '../estate/reasons.ts';
+import { requireListedEnv, resolveTarget } from '../estate/target.ts';
+import { type HandlerInput, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
-import type { Parts } from './parts.ts';
-import { checkNewName, pillarsOf, withExistingPillarPath } from './pillars.ts';
-import { viewPillar } from './views.ts';
+import type { RouteDeps } from './parts.ts';
+import { assertNameNotReserved, createPillarHandlers, withExistingPillarPath } from './pillars.ts';
+import { toPillarView } from './views.ts';
 
 /**
  * Renames a pillar or moves it to another target, keeping its pid and history. A secret is re-encrypted for its new
  * location, which needs the permission to reveal it (see docs/security/security.md).
  */
-export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
-  const pillars = pillarsOf(estate);
+export function relocateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
+  const pillars = createPillarHandlers(estate);
   return [
     implement('POST /pillars/:pid/rename', async (input) => {
       const pillar = await pillars.findToChange(input);
-      if (input.body.name !== pillar.name) checkNewName(input.body.name);
+      if (input.body.name !== pillar.name) assertNameNotReserved(input.body.name);
       return { body: await relocate(estate, kms, input, pillar, { ...pillar, name: input.body.name }) };
     }),
     implement('POST /pillars/:pid/move', async (input) => {
       const pillar = await pillars.findToChange(input);
       const target = await resolveTarget(estate.store, input.body, input.principal.sub);
-      await requireListed(estate.store, input.body.env);
+      await requireListedEnv(estate.store, input.body.env);
       return { body: await relocate(estate, kms, input, pillar, { ...target, name: pillar.name }) };
     }),
   ];
@@ -37,16 +37,16 @@ export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
 async function relocate(
   estate: Estate,
   kms: Kms,
-  { principal, actor, call }: Pick<Input<unknown, unknown, unknown>, 'principal' | 'actor' | 'call'>,
+  { principal, actor, call }: Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'actor' | 'call'>,
   pillar: PillarRecord,
-  { tgtType, tgtId, pillarenv, name }: PillarPlace,
+  { tgtType, tgtId, pillarenv, name }: PillarAddress,
 ): Promise<PillarView> {
   const { pid, tick: expectTick } = pillar;
   const place = { tgtType, tgtId, pillarenv, name };
   if (name === pillar.name && pillarenv === pillar.pillarenv && tgtType === pillar.tgtType)
-    return viewPillar(pillar, await estate.incarnation());
-  annotate(moveNotes(pillar, place));
-  await requireOn(principal, 'pillar:write', place);
+    return toPillarView(pillar, await estate.incarnation());
+  annotateAudit(buildMoveAnnotations(pillar, place));
+  await requirePermissionOn(principal, 'pillar:write', place);
   const value = await relocateValue(kms, principal, pillar, place, call);
   const { clock, atMs } = await estate
     .submit({
@@ -59,5 +59,5 @@ async function relocate(
       throw await withExistingPillarPath(estate, place, error);
     });
   const metadata = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
-  return viewPillar({ ...pillar, ...place, value, ...metadata }, clock.incarnation);
+  return toPillarView({ ...pillar, ...place, value, ...metadata }, clock.incarnation);
 }

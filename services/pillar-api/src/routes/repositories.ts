@@ -1,19 +1,19 @@
-import { ColonnadeError, missing, type zRepositoryView } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordOptions, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { summarise } from '../estate/reasons.ts';
+import { recordAuditSummary } from '../estate/reasons.ts';
 import { requireUpgraded } from '../estate/upgraded.ts';
-import { refuseOverlap } from '../git/ownership.ts';
-import { requireReading } from '../git/rights.ts';
-import { etagOf } from '../http/etag.ts';
-import { cutPage } from '../http/pages.ts';
-import { recordsOf } from '../http/records.ts';
+import { assertNoOverlap } from '../git/ownership.ts';
+import { requireRepositoryRead } from '../git/rights.ts';
+import { buildEtag } from '../http/etag.ts';
+import { slicePage } from '../http/pages.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** Routes that turn reviews on or off and manage the repositories whose files own scopes. */
-export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readonly Route[] {
-  const repositories = recordsOf(estate, {
+export function repositoryRoutes({ estate, bus, signInSettings }: RouteDeps): readonly Route[] {
+  const repositories = createRecordHandlers(estate, {
     what: 'repository',
     find: ({ id }: { id: string }) => estate.store.getRepository(id),
     view: toRepositoryView,
@@ -21,7 +21,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
   const check = async (record: RepositoryDraft) => {
     if (new Set(record.trusts.map(({ ci }) => ci)).size < record.trusts.length)
       throw new ColonnadeError('unprocessable', 'trusts: a CI rule is named twice', { field: 'trusts' });
-    refuseOverlap(record, await estate.store.listRepositories(), await estate.store.listCollections());
+    assertNoOverlap(record, await estate.store.listRepositories(), await estate.store.listCollections());
   };
   /** An unknown rule is only a warning, because it may be added to the settings later. */
   const withWarnings = <V extends Pick<RepositoryDraft, 'trusts'>>(view: V): V & { warnings?: string[] } => {
@@ -34,7 +34,7 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
     implement('GET /review', async () => ({ body: { enabled: await estate.store.hasReviews() } })),
     implement('PUT /review', async ({ principal, body: { enabled } }) => {
       if (enabled === (await estate.store.hasReviews())) return { body: { enabled } };
-      summarise(enabled ? 'enabled' : 'disabled');
+      recordAuditSummary(enabled ? 'enabled' : 'disabled');
       if (enabled) await requireUpgraded(bus, 'review', 'would refuse the estate');
       await estate.write({
         by: principal.sub,
@@ -54,13 +54,19 @@ export function repositoryRoutes({ estate, bus, signInSettings }: Parts): readon
     }),
     implement(
       'GET /repositories',
-      repositories.list(async (page) => cutPage(await estate.store.listRepositories(), page, ({ id }) => id)),
+      repositories.list(async (page) =>
+        slicePage(await estate.store.listRepositories(), page, ({ id }) => id),
+      ),
     ),
     implement('GET /repositories/:id', async ({ principal, params: { id } }) => {
       const record = await estate.store.getRepository(id);
-      requireReading(principal, record);
+      requireRepositoryRead(principal, record);
       if (record === undefined)
-        throw new ColonnadeError('not_found', 'there is no such repository', missing('repository'));
+        throw new ColonnadeError(
+          'not_found',
+          'there is no such repository',
+          missingRecordOptions('repository'),
+        );
       return { body: toRepositoryView(record, await estate.incarnation()) };
     }),
     implement('PUT /repositories/:id', async (input) => {
@@ -110,6 +116,6 @@ function toRepositoryView(
     trusts: [...trusts],
     applied: commit === undefined ? null : { commit, clock },
     clock: tick,
-    etag: etagOf(id, incarnation, tick),
+    etag: buildEtag(id, incarnation, tick),
   };
 }

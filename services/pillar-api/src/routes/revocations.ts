@@ -1,17 +1,17 @@
-import { ColonnadeError, missing } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordOptions } from '@colonnade/contracts';
 import type { ApiTokenRecord } from '@colonnade/estate-store';
-import { userNameOf } from '@colonnade/identity';
-import { withdraw } from '../approvals/withdraw.ts';
-import { isLive, type TokenDraft } from '../auth/api-token.ts';
-import { type Traces, tracePerson } from '../auth/person.ts';
-import { isRevocation, type Revoked, revocationRecord } from '../auth/revocations.ts';
-import type { Bookkeeping, Estate } from '../estate/estate.ts';
+import { toUserName } from '@colonnade/identity';
+import { withdrawProposals } from '../approvals/withdraw.ts';
+import { isTokenLive, type TokenDraft } from '../auth/api-token.ts';
+import { findPersonCredentials, type PersonCredentials } from '../auth/person.ts';
+import { buildRevocationRecord, isRevocation, type RevocationTarget } from '../auth/revocations.ts';
+import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
 import { readOpenProposals } from '../estate/stored-proposals.ts';
-import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { deletionsOfExpired, endSignIns } from '../identity/sign-ins.ts';
-import type { Parts } from './parts.ts';
-import { viewRevocation, viewToken } from './views.ts';
+import { buildExpiredTokenDeletions, endSignIns } from '../identity/sign-ins.ts';
+import type { RouteDeps } from './parts.ts';
+import { toRevocationView, toTokenView } from './views.ts';
 
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
 export function revocationRoutes({
@@ -21,7 +21,7 @@ export function revocationRoutes({
   signInSettings,
   config,
   dateGuard,
-}: Parts): readonly Route[] {
+}: RouteDeps): readonly Route[] {
   return [
     implement('POST /revocations', async ({ principal, body, call }) => {
       if (oidc === undefined && signInSettings === undefined) {
@@ -31,11 +31,12 @@ export function revocationRoutes({
         );
       }
       const nowMs = Date.now();
-      const buildRecord = (target: Revoked) => revocationRecord(target, nowMs, config.oidcMaxTokenAgeS);
+      const buildRecord = (target: RevocationTarget) =>
+        buildRevocationRecord(target, nowMs, config.oidcMaxTokenAgeS);
       const tokens = await estate.store.listTokens();
       const { sub, jti = '' } = body;
       const person = sub === undefined ? undefined : await findPerson(estate, sub, tokens);
-      const record = buildRecord(sub === undefined ? { jti } : { sub: userNameOf(sub) });
+      const record = buildRecord(sub === undefined ? { jti } : { sub: toUserName(sub) });
       // Bearer tokens are matched by name, which may differ from the name that their holder signs in with.
       const aliases =
         oidc === undefined ? [] : [...(person?.names ?? [])].filter((name) => name !== record.sub);
@@ -43,7 +44,7 @@ export function revocationRoutes({
       const others = tokens.filter(
         (token) => isRevocation(token) && !records.some(({ id }) => id === token.id),
       );
-      await withdraw(
+      await withdrawProposals(
         estate,
         {
           by: principal.sub,
@@ -52,22 +53,26 @@ export function revocationRoutes({
         },
         [
           ...records.map((revocation) => toPutMutation(revocation, tokens)),
-          ...deletionsOfExpired(others, dateGuard.trustedNowMs() ?? 0),
+          ...buildExpiredTokenDeletions(others, dateGuard.trustedNowMs() ?? 0),
         ],
       );
       await endSignIns({ estate, kms }, principal, person?.signIns ?? [], call);
-      const api_tokens = person?.apiTokens.filter((token) => isLive(token, nowMs)).map(viewToken);
-      return { body: { ...viewRevocation(record), api_tokens }, location: `/revocations/${record.id}` };
+      const api_tokens = person?.apiTokens.filter((token) => isTokenLive(token, nowMs)).map(toTokenView);
+      return { body: { ...toRevocationView(record), api_tokens }, location: `/revocations/${record.id}` };
     }),
     implement('GET /revocations', async ({ query }) => {
       const revocations = (await estate.store.listTokens()).filter(isRevocation);
-      const { rows, next } = cutPage(revocations, pageOptions(query), ({ id }) => id);
-      return { body: { items: rows.map(viewRevocation), next_cursor: writeCursor(next) } };
+      const { rows, next } = slicePage(revocations, parsePageOptions(query), ({ id }) => id);
+      return { body: { items: rows.map(toRevocationView), next_cursor: encodeCursor(next) } };
     }),
     implement('DELETE /revocations/:id', async ({ principal, params: { id } }) => {
       const record = await estate.store.getToken(id);
       if (record === undefined || !isRevocation(record))
-        throw new ColonnadeError('not_found', 'there is no such revocation', missing('revocation'));
+        throw new ColonnadeError(
+          'not_found',
+          'there is no such revocation',
+          missingRecordOptions('revocation'),
+        );
       const mutations = [{ kind: 'token.delete', id, expect: record.tick }] as const;
       await estate.write({ by: principal.sub, mutations, events: [] });
       return {};
@@ -75,7 +80,7 @@ export function revocationRoutes({
   ];
 }
 
-function toPutMutation(record: TokenDraft, stored: readonly ApiTokenRecord[]): Bookkeeping {
+function toPutMutation(record: TokenDraft, stored: readonly ApiTokenRecord[]): BookkeepingMutation {
   return { kind: 'token.put', expect: stored.find(({ id }) => id === record.id)?.tick ?? 'absent', record };
 }
 
@@ -84,11 +89,11 @@ async function findPerson(
   { store }: Estate,
   user: string,
   tokens: readonly ApiTokenRecord[],
-): Promise<Traces> {
+): Promise<PersonCredentials> {
   const openProposals = await readOpenProposals(store);
   const participants = openProposals.flatMap(({ author, approvals }) => [
     author,
     ...approvals.map(({ person }) => person),
   ]);
-  return tracePerson(user, tokens, participants);
+  return findPersonCredentials(user, tokens, participants);
 }

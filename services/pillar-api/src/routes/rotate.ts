@@ -1,24 +1,30 @@
 import { ColonnadeError, joinOutline, type Outline, readOutline } from '@colonnade/contracts';
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
-import { findField, generatedNameOf, mapMarkers, showPath } from '@colonnade/value/outline';
+import { describeFieldPath, findField, getGeneratedPillarName, mapMarkers } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
-import type { Change } from '../estate/pipeline-types.ts';
-import { refuse } from '../estate/refuse.ts';
-import { findSlotsOf } from '../generated/find.ts';
-import { draftValue } from '../generated/make.ts';
-import { type Slot, type Source, sharedSlot, sourcesIn, timeIn } from '../generated/slots.ts';
-import { type InputOf, implement, type Route } from '../http/route.ts';
-import { changeState } from '../secrets/outlines/made.ts';
-import { readFieldPath } from '../secrets/outlines/reveal.ts';
-import type { Parts } from './parts.ts';
-import { pillarsOf } from './pillars.ts';
+import type { ChangeRequest } from '../estate/pipeline-types.ts';
+import { createFieldError } from '../estate/refuse.ts';
+import { findMinionSlots } from '../generated/find.ts';
+import { draftGeneratedValue } from '../generated/make.ts';
+import {
+  buildSharedSlot,
+  type GeneratedSlot,
+  getMarkerTimeMs,
+  listRecipeSources,
+  type RecipeSource,
+} from '../generated/slots.ts';
+import { implement, type OperationInput, type Route } from '../http/route.ts';
+import { updateMarkerState } from '../secrets/outlines/made.ts';
+import { parseFieldPath } from '../secrets/outlines/reveal.ts';
+import type { RouteDeps } from './parts.ts';
+import { createPillarHandlers } from './pillars.ts';
 
-type Input = InputOf<'POST /pillars/:pid/rotate'>;
+type Input = OperationInput<'POST /pillars/:pid/rotate'>;
 
 /** Routes that rotate generated values. Editors may use them, because rotating neither reveals nor moves a secret. */
-export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
-  const pillars = pillarsOf(estate);
-  const rotate = async (input: Input): Promise<Change> => {
+export function rotateRoutes({ estate, kms }: RouteDeps): readonly Route[] {
+  const pillars = createPillarHandlers(estate);
+  const rotate = async (input: Input): Promise<ChangeRequest> => {
     const { actor, body, call, conditions } = input;
     const pillar = await pillars.findToChange({
       ...input,
@@ -30,11 +36,11 @@ export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
     if (source.recipe.per === 'minion' && body.minion === undefined)
       return { door: 'rotation', actor, mutations: [rotateAll(source, dropsPrevious)], known: [pillar] };
     const slot =
-      body.minion === undefined ? sharedSlot(source) : await findMinionSlot(estate, source, body.minion);
+      body.minion === undefined ? buildSharedSlot(source) : await findMinionSlot(estate, source, body.minion);
     return {
       door: 'rotation',
       actor,
-      mutations: [await draftValue({ estate, kms }, slot, dropsPrevious, call)],
+      mutations: [await draftGeneratedValue({ estate, kms }, slot, dropsPrevious, call)],
     };
   };
   return [
@@ -46,37 +52,45 @@ export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 /** @throws ColonnadeError `conflict` | `unprocessable` */
-function findSource(pillar: PillarRecord, field: string | undefined): Source {
-  const sources = sourcesIn(pillar);
+function findSource(pillar: PillarRecord, field: string | undefined): RecipeSource {
+  const sources = listRecipeSources(pillar);
   if (sources.length === 0)
     throw new ColonnadeError(
       'conflict',
       'this pillar has no !generate; give a secret a new value with "pillar replace"',
     );
-  if (field === undefined && sources.length === 1) return sources[0] as Source;
+  if (field === undefined && sources.length === 1) return sources[0] as RecipeSource;
   const outline = readOutline(pillar.value)?.value ?? null;
-  const requestedField = field === undefined ? undefined : findField(outline, readFieldPath(field));
+  const requestedField = field === undefined ? undefined : findField(outline, parseFieldPath(field));
   const source = sources.find(({ marker }) => marker === requestedField?.value);
   if (source !== undefined) return source;
-  const choices = sources.slice(0, 10).map(({ path }) => showPath(path));
-  throw refuse('field', `name one of the generated fields: ${choices.join(', ')}`);
+  const choices = sources.slice(0, 10).map(({ path }) => describeFieldPath(path));
+  throw createFieldError('field', `name one of the generated fields: ${choices.join(', ')}`);
 }
 
 /** @throws ColonnadeError `unprocessable` */
-async function findMinionSlot({ store }: Estate, source: Source, minion: string): Promise<Slot> {
-  const name = generatedNameOf(source.marker);
-  if (name === undefined) throw refuse('minion', 'all minions share this value; rotate it without a minion');
+async function findMinionSlot(
+  { store }: Estate,
+  source: RecipeSource,
+  minion: string,
+): Promise<GeneratedSlot> {
+  const name = getGeneratedPillarName(source.marker);
+  if (name === undefined)
+    throw createFieldError('minion', 'all minions share this value; rotate it without a minion');
   const [master = '', id = ''] = minion.split('/');
-  const slots = (await Array.fromAsync(findSlotsOf(store, [{ master, id }], [name]))).flat();
+  const slots = (await Array.fromAsync(findMinionSlots(store, [{ master, id }], [name]))).flat();
   const slot = slots.find(({ place }) => place.name === name);
-  if (slot === undefined) throw refuse('minion', 'is not registered or does not receive this pillar');
+  if (slot === undefined)
+    throw createFieldError('minion', 'is not registered or does not receive this pillar');
   return slot;
 }
 
 /** Stores the time of the rotation in the recipe. The generator then replaces the values. */
-function rotateAll({ pillar, marker }: Source, dropsPrevious: boolean): Mutation {
-  const rotatedAt = new Date(Math.max(Date.now(), (timeIn(marker, 'rotated_at') ?? 0) + 1)).toISOString();
-  const rotated = changeState(marker, {
+function rotateAll({ pillar, marker }: RecipeSource, dropsPrevious: boolean): Mutation {
+  const rotatedAt = new Date(
+    Math.max(Date.now(), (getMarkerTimeMs(marker, 'rotated_at') ?? 0) + 1),
+  ).toISOString();
+  const rotated = updateMarkerState(marker, {
     rotated_at: rotatedAt,
     ...(dropsPrevious ? { dropped_at: rotatedAt } : {}),
   });

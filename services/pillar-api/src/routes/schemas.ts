@@ -1,18 +1,18 @@
-import { ROOT_TGT_ID, readSchemaId, type ScopeTarget } from '@colonnade/contracts';
+import { parseSchemaId, ROOT_TGT_ID, type ScopeTarget } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
-import { demandsOf, draftSchema } from '../estate/schema-form.ts';
-import { viewTime } from '../estate/view-fields.ts';
-import { asFailedCreate, checkPut, etagOf } from '../http/etag.ts';
-import { recordsOf } from '../http/records.ts';
+import { draftSchema, toSchemaRequirements } from '../estate/schema-form.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { buildEtag, checkPutPreconditions, toCreatePreconditionError } from '../http/etag.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
 /**
  * Routes for the schemas that merged pillars must match. Changing one needs the permission for the whole estate,
  * because a refusal reveals information about values in other scopes.
  */
-export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
-  const records = recordsOf(estate, {
+export function schemaRoutes({ estate, schemas }: RouteDeps): readonly Route[] {
+  const records = createRecordHandlers(estate, {
     what: 'schema',
     find: ({ id }: { id: string }) => estate.store.getSchema(id),
     view: toSchemaView,
@@ -22,12 +22,16 @@ export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
   return [
     implement('PUT /schemas/:id', async ({ principal, actor, params: { id }, body, conditions }) => {
       const before = await estate.store.getSchema(id);
-      checkPut('schema', conditions, before && toSchemaView(before, await estate.incarnation()).etag);
-      const record = draftSchema(readSchemaId(id), body);
-      await schemas.check(principal.rateKey, demandsOf(record).schema);
+      checkPutPreconditions(
+        'schema',
+        conditions,
+        before && toSchemaView(before, await estate.incarnation()).etag,
+      );
+      const record = draftSchema(parseSchemaId(id), body);
+      await schemas.check(principal.rateKey, toSchemaRequirements(record).schema);
       const mutations = [{ kind: 'schema.put', expect: before?.tick ?? 'absent', record }] as const;
       const { clock, atMs } = await estate.submit({ door: 'schema', actor, mutations }).catch((error) => {
-        throw asFailedCreate(error, conditions);
+        throw toCreatePreconditionError(error, conditions);
       });
       const metadata = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
       const view = toSchemaView({ ...record, ...metadata }, clock.incarnation);
@@ -63,10 +67,10 @@ function toSchemaView(record: SchemaRecord, incarnation: string) {
     id,
     collection_id: collectionId ?? null,
     name,
-    ...demandsOf(record),
+    ...toSchemaRequirements(record),
     updated_by: updatedBy,
-    updated_at: viewTime(updatedAtMs),
+    updated_at: toIsoTime(updatedAtMs),
     clock: tick,
-    etag: etagOf(id, incarnation, tick),
+    etag: buildEtag(id, incarnation, tick),
   };
 }

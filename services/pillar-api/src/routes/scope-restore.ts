@@ -1,35 +1,35 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  formatQuantity,
   parseEnv,
-  quantity,
   restartCall,
   type zScopeRestore,
   type zScopeRestored,
 } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { pidOf } from '../effects/mutated.ts';
+import { getExistingPid } from '../effects/mutated.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Actor, Change } from '../estate/pipeline-types.ts';
-import { summarise } from '../estate/reasons.ts';
-import { findOutlived, planRenewal, warnOfOutlived } from '../generated/outlived.ts';
+import type { Actor, ChangeRequest } from '../estate/pipeline-types.ts';
+import { recordAuditSummary } from '../estate/reasons.ts';
+import { describeOutlivedValue, findOutlivedValues, planRenewal } from '../generated/outlived.ts';
 import { findScope } from '../history/find-scope.ts';
 import {
-  arrange,
-  checkFree,
-  loadPart,
+  assertNoConflicts,
+  loadRestorePart,
+  orderScopeChanges,
+  type RestorePart,
   type ScopeChange,
   type ScopeChanges,
-  type ScopePart,
 } from '../history/scope-changes.ts';
-import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/etag.ts';
+import { buildEtag, checkIfMatch, type Preconditions, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
-import { requirePassed } from '../pipeline/checks/run.ts';
-import type { Parts } from './parts.ts';
+import { assertChecksPassed } from '../pipeline/checks/run.ts';
+import type { RouteDeps } from './parts.ts';
 
 type RestoreRequest = z.output<typeof zScopeRestore>;
-type Deps = { store: Estate['store']; kms: Parts['kms']; call: Call };
+type Deps = { store: Estate['store']; kms: RouteDeps['kms']; call: CallContext };
 
 /** Limits on the number of parts that are checked in advance, and on the time for it, so that it fits in one request. */
 const MAX_CHECKED_PARTS = 25;
@@ -40,7 +40,7 @@ const CHECK_BUDGET_MS = 5000;
  * itself sends the dry run's ETag as If-Match, and fails if the scope has changed since. A large scope is restored in
  * parts, one transaction each, and each part's ETag is the next part's If-Match.
  */
-export function scopeRestoreRoutes({ estate, kms, config }: Parts): readonly Route[] {
+export function scopeRestoreRoutes({ estate, kms, config }: RouteDeps): readonly Route[] {
   return [
     implement('POST /scopes/restore', async ({ actor, body: request, conditions, call }) => {
       const { dry_run: dryRun = false } = request;
@@ -48,7 +48,7 @@ export function scopeRestoreRoutes({ estate, kms, config }: Parts): readonly Rou
       const pillarenv = await findScope(estate.store, request.pillarenv);
       const body = { ...request, pillarenv };
       const deps = { store: estate.store, kms, call };
-      const part = await loadPart(deps, body);
+      const part = await loadRestorePart(deps, body);
       const { clock, changes, at } = part;
       const warnings = await findWarnings(deps, changes);
       const isFirst = body.cursor === undefined;
@@ -66,21 +66,21 @@ export function scopeRestoreRoutes({ estate, kms, config }: Parts): readonly Rou
       }
       if (countChanges(changes) === 0) return buildResponse(body, part, { ...clock, tick: since });
       checkProposable(actor, part);
-      checkFree(changes);
-      const puts = await arrange(deps, { pillarenv, at }, changes);
+      assertNoConflicts(changes);
+      const puts = await orderScopeChanges(deps, { pillarenv, at }, changes);
       const { remove } = changes;
-      const buildChange = (mutations: readonly Mutation[]): Change => ({
+      const buildChange = (mutations: readonly Mutation[]): ChangeRequest => ({
         door: 'pillar',
         actor,
         mutations: [{ kind: 'scope.requireUnchanged', pillarenv, since }, ...mutations],
       });
       // Check first, so that a refused restore issues no certificate.
       if (warnings)
-        requirePassed(await estate.preview(buildChange(await buildMutations(deps, remove, puts))));
+        assertChecksPassed(await estate.preview(buildChange(await buildMutations(deps, remove, puts))));
       const result = await estate.submit(buildChange(await buildMutations(deps, remove, puts, true)));
       const env = parseEnv(pillarenv);
       const scope = env.kind === 'collection' ? `collection ${env.collectionId}` : pillarenv;
-      summarise(`${quantity(puts.length + remove.length, 'pillar')} of ${scope}`);
+      recordAuditSummary(`${formatQuantity(puts.length + remove.length, 'pillar')} of ${scope}`);
       const update = puts.filter(({ now }) => now.op !== 'delete');
       const response = buildResponse(body, { ...part, changes: { ...changes, update } }, result.clock);
       return { body: { ...response.body, warnings } };
@@ -100,7 +100,7 @@ async function checkParts(
   actor: Actor,
   deps: Deps,
   request: RestoreRequest,
-  first: ScopePart,
+  first: RestorePart,
 ): Promise<undefined> {
   const deadlineMs = performance.now() + CHECK_BUDGET_MS;
   const { pillarenv } = request;
@@ -109,14 +109,18 @@ async function checkParts(
   const byPid = new Map<string | undefined, Mutation>();
   /** The cumulative mutations after each part. */
   const states: Mutation[][] = [];
-  for (let part = first; ; part = await loadPart(deps, { ...request, at, cursor: part.next as string })) {
+  for (
+    let part = first;
+    ;
+    part = await loadRestorePart(deps, { ...request, at, cursor: part.next as string })
+  ) {
     const { changes } = part;
     if (changes.conflicts.length > 0) return;
     if (countChanges(changes) > 0) {
       checkProposable(actor, part);
-      const puts = await arrange(deps, { pillarenv, at }, changes);
+      const puts = await orderScopeChanges(deps, { pillarenv, at }, changes);
       for (const mutation of await buildMutations(deps, changes.remove, puts))
-        byPid.set(pidOf(mutation), mutation);
+        byPid.set(getExistingPid(mutation), mutation);
       states.push([...byPid.values()]);
     }
     if (part.next === null || states.length === MAX_CHECKED_PARTS) break;
@@ -125,7 +129,7 @@ async function checkParts(
   // Check the final state first. The intermediate ones matter only if a reference or a schema depends on the pillars.
   for (const [i, mutations] of [...states.splice(-1), ...states].entries()) {
     const outcome = await estate.preview({ door: 'pillar', actor, mutations });
-    requirePassed(outcome);
+    assertChecksPassed(outcome);
     if (i === 0 ? outcome.effects === undefined : performance.now() > deadlineMs) return;
   }
 }
@@ -137,7 +141,7 @@ function toRefusalMessage(error: unknown): string {
 }
 
 /** @throws ColonnadeError `too_large` */
-function checkProposable({ way }: Actor, { next }: ScopePart): void {
+function checkProposable({ way }: Actor, { next }: RestorePart): void {
   if (next === null || way !== 'propose') return;
   const advice = 'restore single pillars with "colonnade pillar restore"';
   throw new ColonnadeError(
@@ -147,7 +151,7 @@ function checkProposable({ way }: Actor, { next }: ScopePart): void {
 }
 
 /** @throws ColonnadeError `precondition_required` */
-function requirePreview(conditions: Conditions): void {
+function requirePreview(conditions: Preconditions): void {
   if (Array.isArray(conditions.ifMatch)) return;
   if (conditions.ifMatch === undefined) requireIfMatch(conditions);
   const advice =
@@ -159,13 +163,13 @@ function requirePreview(conditions: Conditions): void {
  * Returns the clock of the preview named in If-Match, which must be for this scope and this incarnation of the estate.
  * The write later checks whether the scope has changed since.
  */
-function readPreviewTick(conditions: Conditions, pillarenv: string, { incarnation, tick }: Clock): number {
+function readPreviewTick(conditions: Preconditions, pillarenv: string, { incarnation, tick }: Clock): number {
   const tags = Array.isArray(conditions.ifMatch) ? conditions.ifMatch : [];
   const ticks = tags.map((tag) => Number(/\.(\d{1,15})"$/u.exec(tag)?.[1] ?? Number.NaN));
   const matchedTick = ticks.findLast(
-    (candidate) => candidate <= tick && tags.includes(etagOf(pillarenv, incarnation, candidate)),
+    (candidate) => candidate <= tick && tags.includes(buildEtag(pillarenv, incarnation, candidate)),
   );
-  if (matchedTick === undefined) checkIfMatch(conditions, etagOf(pillarenv, incarnation, tick));
+  if (matchedTick === undefined) checkIfMatch(conditions, buildEtag(pillarenv, incarnation, tick));
   return matchedTick ?? tick;
 }
 
@@ -177,7 +181,9 @@ async function findWarnings({ store }: Deps, { create, update }: ScopeChanges) {
   const warnings: string[] = [];
   for (const { past } of [...create, ...update])
     warnings.push(
-      ...(await findOutlived(store, past)).map((outlivedValue) => warnOfOutlived(past.name, outlivedValue)),
+      ...(await findOutlivedValues(store, past)).map((outlivedValue) =>
+        describeOutlivedValue(past.name, outlivedValue),
+      ),
     );
   return warnings.length === 0 ? undefined : warnings;
 }
@@ -208,7 +214,7 @@ async function buildMutations(
 /** `clock` is the clock of the first preview, or of the restore itself. */
 function buildResponse(
   { pillarenv, dry_run: dryRun = false }: RestoreRequest,
-  { at, changes, next }: ScopePart,
+  { at, changes, next }: RestorePart,
   clock: Clock,
 ) {
   const body: z.output<typeof zScopeRestored> = {
@@ -216,7 +222,7 @@ function buildResponse(
     at,
     clock: clock.tick,
     dry_run: dryRun,
-    etag: etagOf(pillarenv, clock.incarnation, clock.tick),
+    etag: buildEtag(pillarenv, clock.incarnation, clock.tick),
     create: changes.create.map(({ past }) => ({ pid: past.pid, name: past.name, version: past.tick })),
     update: changes.update.map(({ past, now }) => ({
       pid: past.pid,

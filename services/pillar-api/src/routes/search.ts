@@ -7,17 +7,17 @@ import {
   TGT_TYPES,
 } from '@colonnade/contracts';
 import type { PillarFilter, PillarSearch } from '@colonnade/estate-store';
-import { selectOn } from '../auth/rights.ts';
+import { createPermissionFilter } from '../auth/rights.ts';
 import { completeScope } from '../history/find-scope.ts';
-import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { encodeCursor, fillPage, parsePageOptions } from '../http/pages.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
-import { keyOf, readerOfReach } from '../minions/reach.ts';
-import type { Parts } from './parts.ts';
-import { pillarsOf } from './pillars.ts';
+import { createReachReader, formatMinionKey } from '../minions/reach.ts';
+import type { RouteDeps } from './parts.ts';
+import { createPillarHandlers } from './pillars.ts';
 
 /** Routes that list and search pillars, with secrets masked, and list the minions that a pillar reaches. */
-export function searchRoutes({ estate }: Parts): readonly Route[] {
-  const pillars = pillarsOf(estate);
+export function searchRoutes({ estate }: RouteDeps): readonly Route[] {
+  const pillars = createPillarHandlers(estate);
   return [
     implement('POST /pillars/list', async (input) => {
       const filter = toPillarFilter(input.body);
@@ -31,18 +31,18 @@ export function searchRoutes({ estate }: Parts): readonly Route[] {
     // This ignores overrides. `GET /explain` shows whether another scope overrides the pillar for a given minion.
     implement('GET /pillars/:pid/reach', async (input) => {
       const pillar = await pillars.find(input);
-      const isVisible = await selectOn(input.principal, input.permission);
+      const isVisible = await createPermissionFilter(input.principal, input.permission);
       const { rows, next } = await fillPage(
-        pageOptions(input.query),
-        await readerOfReach(estate.store, pillar),
+        parsePageOptions(input.query),
+        await createReachReader(estate.store, pillar),
         ({ minion }) => isVisible({ tgtType: 'minion', tgtId: minion.id }),
-        ({ minion }) => keyOf(minion),
+        ({ minion }) => formatMinionKey(minion),
         () => null,
       );
       const items = rows.map(({ minion: { master, id }, collection }) => {
         return { master, minion_id: id, collection: collection ?? null };
       });
-      return { body: { items, next_cursor: writeCursor(next) } };
+      return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     // Each request scans a limited number of rows, so a short or empty page may still have a next page.
     implement('POST /pillars/search', async (input) => {

@@ -1,8 +1,8 @@
 import { HEALTH_CHECKS, LIMITS } from '@colonnade/contracts';
-import { readEventId } from '../estate/live-feed/stream.ts';
+import { parseEventId } from '../estate/live-feed/stream.ts';
 import { decodeInput } from '../http/body.ts';
-import { type Decoded, implement, operationOf, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import { type Decoded, getOperation, implement, type Route } from '../http/route.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** The thresholds of `health`, under the names that scripts have read since 0.4 or earlier. */
 const HEALTH_LIMITS = {
@@ -16,7 +16,7 @@ const HEALTH_LIMITS = {
 };
 
 /** Routes that support user interfaces: the change stream, the caller's identity and the limits. */
-export function selfRoutes({ changes, config }: Parts): readonly Route[] {
+export function selfRoutes({ changes, config }: RouteDeps): readonly Route[] {
   return [
     changesRoute(changes),
     implement('GET /whoami', async ({ principal }) => {
@@ -49,14 +49,14 @@ export function selfRoutes({ changes, config }: Parts): readonly Route[] {
  * Streams server-sent events: `ready` first, then `changed` with the keys to reload, or `reset` if everything must be
  * reloaded. Last-Event-ID resumes where an earlier stream ended.
  */
-function changesRoute(changes: Parts['changes']): Route {
-  const operation = operationOf('GET /changes');
+function changesRoute(changes: RouteDeps['changes']): Route {
+  const operation = getOperation('GET /changes');
   return {
     operation,
     audit: { longRunning: true },
     async run(request, reply, principal) {
       const { once } = decodeInput(operation.query, request.query) as Decoded<'GET /changes', 'query'>;
-      const since = readEventId(request.headers['last-event-id']);
+      const since = parseEventId(request.headers['last-event-id']);
       reply.header('content-type', 'text/event-stream; charset=utf-8');
       // A buffering proxy would delay changes until the next heartbeat.
       reply.header('x-accel-buffering', 'no');

@@ -1,54 +1,54 @@
 import { randomUUID } from 'node:crypto';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
-  ENROLMENT_LIFETIME_MAX_S,
+  ENROLLMENT_LIFETIME_MAX_S,
   LIMITS,
-  missing,
+  missingRecordOptions,
   type Workload,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrust } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
-import { actorNamed } from '../estate/pipeline-types.ts';
-import { recordsOf } from '../http/records.ts';
+import { createNamedActor } from '../estate/pipeline-types.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import { noteCredential, revokeExpired } from '../identity/credentials.ts';
-import { asHalfDeleted } from '../identity/master-tokens.ts';
-import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
-import { subscriberOf } from '../subscriptions/subscriber.ts';
-import { warnOfIdlePatterns } from '../subscriptions/warnings.ts';
-import { makeEnrolment } from './masters.ts';
-import type { Parts } from './parts.ts';
-import { viewService } from './views.ts';
+import { recordCredential, revokeExpiredCredentials } from '../identity/credentials.ts';
+import { toPartialDeleteError } from '../identity/master-tokens.ts';
+import { checkEventTypes, toStoredEventTypes } from '../service-events/own-types.ts';
+import { toSubscriber } from '../subscriptions/subscriber.ts';
+import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';
+import { createEnrollment } from './masters.ts';
+import type { RouteDeps } from './parts.ts';
+import { toServiceView } from './views.ts';
 
 /** Shared lookup, ETag handling and response format for the routes that act on one service. */
-export function serviceRecords(estate: Estate) {
-  return recordsOf(estate, {
+export function createServiceHandlers(estate: Estate) {
+  return createRecordHandlers(estate, {
     what: 'service',
     find: ({ id }: { id: string }) => estate.store.getService(id),
-    view: viewService,
+    view: toServiceView,
   });
 }
 
 /** Routes for outside services and the event types that each may publish. */
-export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): readonly Route[] {
-  const services = serviceRecords(estate);
+export function serviceRoutes({ estate, kms, schemas, subscriptions }: RouteDeps): readonly Route[] {
+  const services = createServiceHandlers(estate);
   return [
     implement('POST /services', async ({ principal, body: { id, types, subscription } }) => {
-      await checkTypes(schemas, principal.rateKey, types);
+      await checkEventTypes(schemas, principal.rateKey, types);
       const subscriptionField = subscription && { subscription: await subscriptions.plan(subscription) };
-      const record = { id, types: valueOfTypes(types), enrolmentIds: [], ...subscriptionField };
+      const record = { id, types: toStoredEventTypes(types), enrolmentIds: [], ...subscriptionField };
       const mutations = [{ kind: 'service.put', expect: 'absent', record }] as const;
       const { clock } = await estate.write({ by: principal.sub, mutations, events: [] });
-      const subscriber = subscriberOf(record);
+      const subscriber = toSubscriber(record);
       // Create the inbox now, so that the service's hosts can read right away. If the exchange is down, it is created
       // later.
       if (subscriber) await subscriptions.withInbox(subscriber, async () => {}).catch(() => {});
       const warningFields =
-        subscription && (await warnOfIdlePatterns(estate.store, subscription).catch(() => ({})));
-      const body = { ...viewService({ ...record, tick: clock.tick }, clock.incarnation), ...warningFields };
+        subscription && (await checkUnmatchedPatterns(estate.store, subscription).catch(() => ({})));
+      const body = { ...toServiceView({ ...record, tick: clock.tick }, clock.incarnation), ...warningFields };
       return { body, location: `/services/${id}` };
     }),
     implement(
@@ -59,8 +59,8 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
     implement(
       'PUT /services/:id',
       services.change(async ({ tick: expect, ...before }, { principal, body: { types } }) => {
-        await checkTypes(schemas, principal.rateKey, types);
-        const record = { ...before, types: valueOfTypes(types) };
+        await checkEventTypes(schemas, principal.rateKey, types);
+        const record = { ...before, types: toStoredEventTypes(types) };
         return { record, door: 'settings', mutations: [{ kind: 'service.put', expect, record }], events: [] };
       }),
     ),
@@ -73,17 +73,21 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
           return { door: 'settings', mutations: [{ kind: 'service.delete', id, expect }], events: [] };
         },
         (error) =>
-          asHalfDeleted(error, 'its enrollments were revoked, but the service still exists', 'delete it'),
+          toPartialDeleteError(
+            error,
+            'its enrollments were revoked, but the service still exists',
+            'delete it',
+          ),
       ),
     ),
   ];
 }
 
 /** Routes for the hosts that may act as a service. */
-export function enrolmentRoutes({ estate, kms, events, dateGuard }: Parts): readonly Route[] {
-  const services = serviceRecords(estate);
+export function enrollmentRoutes({ estate, kms, events, dateGuard }: RouteDeps): readonly Route[] {
+  const services = createServiceHandlers(estate);
   const enroll = async <V extends { id: string; expires_at?: string }>(
-    input: Parameters<typeof services.find>[0] & { call: Call },
+    input: Parameters<typeof services.find>[0] & { call: CallContext },
     createCredential: (workload: Workload) => Promise<V>,
   ) => {
     const service = await services.find(input);
@@ -96,14 +100,14 @@ export function enrolmentRoutes({ estate, kms, events, dateGuard }: Parts): read
     });
     if (view.expires_at !== undefined) {
       const issued = { service: service.id, id: view.id, expiresAtMs: Date.parse(view.expires_at) };
-      await noteCredential(estate.store, events, { ...issued, kind: 'enrollment' });
+      await recordCredential(estate.store, events, { ...issued, kind: 'enrollment' });
     }
     return { body: view, location: `/services/${service.id}/enrolments/${view.id}` };
   };
   return [
     implement('POST /services/:id/enrolments', (input) =>
       enroll(input, (workload) =>
-        makeEnrolment(kms, input.principal, workload, input.body?.expires_in_s, input.call),
+        createEnrollment(kms, input.principal, workload, input.body?.expires_in_s, input.call),
       ),
     ),
     implement('POST /services/:id/trusts', (input) =>
@@ -112,7 +116,7 @@ export function enrolmentRoutes({ estate, kms, events, dateGuard }: Parts): read
         const request = {
           workload,
           sid: randomUUID(),
-          lifetime_s: ENROLMENT_LIFETIME_MAX_S,
+          lifetime_s: ENROLLMENT_LIFETIME_MAX_S,
           trust: input.body,
         };
         return {
@@ -146,10 +150,14 @@ function changeEnrollments(
   return submit(async () => {
     const latest = await store.getService(id);
     if (latest === undefined)
-      throw new ColonnadeError('not_found', 'there is no such service', missing('service'));
+      throw new ColonnadeError('not_found', 'there is no such service', missingRecordOptions('service'));
     const { tick: expect, ...before } = latest;
     const record = { ...before, enrolmentIds: change(latest) };
-    return { door: 'settings', actor: actorNamed(sub), mutations: [{ kind: 'service.put', expect, record }] };
+    return {
+      door: 'settings',
+      actor: createNamedActor(sub),
+      mutations: [{ kind: 'service.put', expect, record }],
+    };
   });
 }
 
@@ -158,12 +166,12 @@ function changeEnrollments(
  * @throws ColonnadeError `conflict` if there are none
  */
 async function ensureEnrollmentCapacity(
-  { estate, kms, dateGuard }: Pick<Parts, 'estate' | 'kms' | 'dateGuard'>,
-  caller: { principal: Principal; call: Call },
+  { estate, kms, dateGuard }: Pick<RouteDeps, 'estate' | 'kms' | 'dateGuard'>,
+  caller: { principal: Principal; call: CallContext },
   service: ServiceRecord,
 ): Promise<void> {
   if (service.enrolmentIds.length < LIMITS.enrolmentsPerService) return;
-  const expired = await revokeExpired(
+  const expired = await revokeExpiredCredentials(
     estate.store,
     kms,
     caller,

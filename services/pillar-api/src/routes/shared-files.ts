@@ -1,24 +1,24 @@
-import { type Call, ColonnadeError } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
-import { viewTime } from '../estate/view-fields.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
 import { implement, type Route } from '../http/route.ts';
 import {
   beginUpload,
   finishUpload,
-  openFile,
+  openSharedFile,
   putPiece,
   readPiece,
-  type Transfer,
+  type TransferContext,
 } from '../shared-files/transfer.ts';
 import { findOwnMinion, requireIdentity } from './identity.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 
 /** Routes for sharing files between minions. A master uploads and downloads on behalf of its own minions only. */
-export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] {
+export function sharedFileRoutes({ estate, kms, bus }: RouteDeps): readonly Route[] {
   const authorizeTransfer = async (
     id: string,
-    { principal, call }: { principal: Principal; call: Call },
-  ): Promise<Transfer> => {
+    { principal, call }: { principal: Principal; call: CallContext },
+  ): Promise<TransferContext> => {
     const { identity, token } = requireIdentity(principal);
     const minion = await findOwnMinion(estate, identity.workload, id);
     return { stream: bus.sharedFiles, kms, call, minion, token };
@@ -30,7 +30,7 @@ export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] 
       if ((await estate.store.getMinion(target.master, target.id)) === undefined)
         throw new ColonnadeError('not_found', 'target: there is no such minion; check its id and its master');
       const { file, key } = await beginUpload(transfer, target, body);
-      return { body: { id: file.id, key, expires_at: viewTime(file.expiresAtMs) } };
+      return { body: { id: file.id, key, expires_at: toIsoTime(file.expiresAtMs) } };
     }),
     implement('PUT /shared-files/:id/pieces/:index', async ({ params: { id, index }, body, ...input }) => {
       await putPiece(
@@ -46,7 +46,7 @@ export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] 
       return {};
     }),
     implement('POST /shared-files/open', async ({ body, ...input }) => ({
-      body: await openFile(await authorizeTransfer(body.target, input), body),
+      body: await openSharedFile(await authorizeTransfer(body.target, input), body),
     })),
     implement('GET /shared-files/:id/pieces/:index', async ({ params: { id, index }, query, ...input }) => {
       const piece = await readPiece(await authorizeTransfer(query.target, input), query, id, Number(index));

@@ -1,15 +1,15 @@
 import { ColonnadeError, LIMITS, type SignInSettings, toColonnadeError } from '@colonnade/contracts';
-import { notSetUp, type SeenClaims } from '@colonnade/identity';
+import { createNotConfiguredError, type LoggedClaims } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { type Decoded, implement, implementOpen, type OpenRoute, type Route } from '../http/route.ts';
 import { endSignIns, signIn } from '../identity/sign-ins.ts';
-import type { Parts } from './parts.ts';
-import { viewToken } from './views.ts';
+import type { RouteDeps } from './parts.ts';
+import { toTokenView } from './views.ts';
 
 /** The polling interval to use if the issuer does not specify one (RFC 8628). */
 const DEVICE_INTERVAL_S = 5;
 
-export function signInRoutes(deps: Parts): readonly (Route | OpenRoute)[] {
+export function signInRoutes(deps: RouteDeps): readonly (Route | OpenRoute)[] {
   const { signInSettings: settings } = deps;
   const rates = createRateLimiter({ perMinute: LIMITS.signInsPerMinute, burst: LIMITS.signInsPerMinute });
   return [
@@ -41,7 +41,7 @@ export function signInRoutes(deps: Parts): readonly (Route | OpenRoute)[] {
     implementOpen('POST /sign-in', rates, async ({ body, call }) => {
       const proof = await resolveProof(deps, body);
       if ('pending' in proof) return { status: 202, body: proof };
-      const seenClaims: SeenClaims = {};
+      const seenClaims: LoggedClaims = {};
       const { token, record } = await signIn(deps, proof, body.ci ?? null, call, seenClaims).catch(
         (error) => {
           const reason = toColonnadeError(error).message;
@@ -49,7 +49,7 @@ export function signInRoutes(deps: Parts): readonly (Route | OpenRoute)[] {
           throw error;
         },
       );
-      return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
+      return { body: { ...toTokenView(record), token }, location: `/tokens/${record.id}` };
     }),
     implement('DELETE /sign-in', async ({ principal, call }) => {
       if (principal.signIn === undefined)
@@ -72,8 +72,8 @@ function listSignInMethods(settings: SignInSettings | undefined) {
   return (['browser', 'device', 'ci'] as const).filter((method) => isOffered[method]);
 }
 
-function requireRelyingParty({ relyingParty }: Parts) {
-  if (relyingParty === undefined) throw notSetUp('sign-in for people');
+function requireRelyingParty({ relyingParty }: RouteDeps) {
+  if (relyingParty === undefined) throw createNotConfiguredError('sign-in for people');
   return relyingParty;
 }
 
@@ -81,7 +81,7 @@ function requireRelyingParty({ relyingParty }: Parts) {
  * Returns the token that proves the caller's identity. A CI job supplies its own, but a person's ID token is always
  * fetched from the issuer.
  */
-async function resolveProof(deps: Parts, body: Decoded<'POST /sign-in', 'body'>) {
+async function resolveProof(deps: RouteDeps, body: Decoded<'POST /sign-in', 'body'>) {
   const { token, callback_url, device_code = '', verifier = '' } = body;
   if (token !== undefined) return { token };
   if (callback_url !== undefined)

@@ -1,18 +1,18 @@
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import { type Input, implement, type Route } from '../http/route.ts';
-import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
-import { type Subscriber, subscriberOf } from '../subscriptions/subscriber.ts';
-import { viewSubscription } from '../subscriptions/view.ts';
-import { warnOfIdlePatterns } from '../subscriptions/warnings.ts';
-import { endPause } from '../subscriptions/webhook-state.ts';
-import type { Parts } from './parts.ts';
-import { serviceRecords } from './services.ts';
+import { type HandlerInput, implement, type Route } from '../http/route.ts';
+import { buildEventViews, parseSeqCursor } from '../service-events/pages.ts';
+import { type Subscriber, toSubscriber } from '../subscriptions/subscriber.ts';
+import { buildSubscriptionView } from '../subscriptions/view.ts';
+import { checkUnmatchedPatterns } from '../subscriptions/warnings.ts';
+import { resumeWebhook } from '../subscriptions/webhook-state.ts';
+import type { RouteDeps } from './parts.ts';
+import { createServiceHandlers } from './services.ts';
 
 /** @throws ColonnadeError `not_found` if the service has no subscription */
 export function requireSubscriber(service: Omit<ServiceRecord, 'tick'>): Subscriber {
-  const subscriber = subscriberOf(service);
+  const subscriber = toSubscriber(service);
   if (subscriber !== undefined) return subscriber;
   throw new ColonnadeError(
     'not_found',
@@ -21,19 +21,19 @@ export function requireSubscriber(service: Omit<ServiceRecord, 'tick'>): Subscri
 }
 
 /** Routes for subscriptions, which define the events that each service receives. */
-export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts): readonly Route[] {
-  const services = serviceRecords(estate);
+export function subscriptionRoutes({ estate, bus, subscriptions, config }: RouteDeps): readonly Route[] {
+  const services = createServiceHandlers(estate);
   const readView = (subscriber: Subscriber, { resumes = false } = {}) =>
     subscriptions.withInbox(subscriber, async (inbox) => {
       const { webhook } = subscriber.wants;
-      if (resumes && webhook !== undefined) await endPause(inbox, webhook);
-      return await viewSubscription(bus, subscriber, inbox, config.inboxEvents);
+      if (resumes && webhook !== undefined) await resumeWebhook(inbox, webhook);
+      return await buildSubscriptionView(bus, subscriber, inbox, config.inboxEvents);
     });
   return [
     implement('PUT /services/:id/subscription', async (input) => {
       const { tick: expect, ...before } = await services.findToChange(input);
-      const warningFields = await warnOfIdlePatterns(estate.store, input.body);
-      const record = { ...before, subscription: await subscriptions.plan(input.body, subscriberOf(before)) };
+      const warningFields = await checkUnmatchedPatterns(estate.store, input.body);
+      const record = { ...before, subscription: await subscriptions.plan(input.body, toSubscriber(before)) };
       await estate.write({
         by: input.principal.sub,
         mutations: [{ kind: 'service.put', expect, record }],
@@ -66,11 +66,11 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts
 }
 
 /** Routes for the events that a subscriber failed to accept. */
-export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Route[] {
-  const services = serviceRecords(estate);
+export function deadLetterRoutes({ estate, subscriptions }: RouteDeps): readonly Route[] {
+  const services = createServiceHandlers(estate);
   const createDeadLetterHandler =
     (action: 'replay' | 'discard') =>
-    async (input: Input<{ id: string }, unknown, { number?: number | undefined } | undefined>) =>
+    async (input: HandlerInput<{ id: string }, unknown, { number?: number | undefined } | undefined>) =>
       subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
         let count = 0;
         for await (const page of readSelectedDeadLetters(inbox, input.body?.number)) {
@@ -82,12 +82,15 @@ export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Rou
   return [
     implement('GET /services/:id/dead-letters', async (input) =>
       subscriptions.withInbox(requireSubscriber(await services.find(input)), async (inbox) => {
-        const page = await inbox.readDead(seqOfCursor(input.query.cursor), Number(input.query.limit ?? 100));
+        const page = await inbox.readDead(
+          parseSeqCursor(input.query.cursor),
+          Number(input.query.limit ?? 100),
+        );
         const last = page.at(-1);
         const hasMore = last !== undefined && (await inbox.readDead(last.seq, 1)).length > 0;
         return {
           body: {
-            items: await viewEvents(estate.store, page),
+            items: await buildEventViews(estate.store, page),
             next_cursor: hasMore ? String(last.seq) : null,
           },
         };

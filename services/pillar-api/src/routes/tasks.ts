@@ -1,17 +1,17 @@
 import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
 import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
-import { taskEvent } from '../estate/estate-events.ts';
-import { checkIfMatch, etagOf } from '../http/etag.ts';
-import { recordsOf } from '../http/records.ts';
+import { createPermissionFilter, requireNamePermission, requirePermissionOn } from '../auth/rights.ts';
+import { buildTaskEvent } from '../estate/estate-events.ts';
+import { buildEtag, checkIfMatch } from '../http/etag.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { draftTask } from '../tasks/create-task.ts';
 import { draftTaskDeletion, readTaskPillars } from '../tasks/delete-task.ts';
 import { issueTaskToken } from '../tasks/task-identities.ts';
-import { asDefaultsRace } from '../tasks/template-defaults.ts';
-import type { Parts } from './parts.ts';
-import { viewTask } from './views.ts';
+import { toDefaultsConflictError } from '../tasks/template-defaults.ts';
+import type { RouteDeps } from './parts.ts';
+import { toTaskView } from './views.ts';
 
 type NamedPillar = { pid: string; name: string; is_secret: boolean };
 
@@ -19,11 +19,11 @@ type NamedPillar = { pid: string; name: string; is_secret: boolean };
  * Routes for tasks. A task is created from a template for a set of minions, which receive its pillars while it is
  * active.
  */
-export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Parts): readonly Route[] {
-  const tasks = recordsOf(estate, {
+export function taskRoutes({ estate, kms, schemas, idempotency, identities }: RouteDeps): readonly Route[] {
+  const tasks = createRecordHandlers(estate, {
     what: 'task',
     find: ({ task_id }: { task_id: string }) => estate.store.getTask(task_id),
-    view: (task, incarnation) => viewTask(task, incarnation, Date.now()),
+    view: (task, incarnation) => toTaskView(task, incarnation, Date.now()),
     target: ({ id }) => toScopeTarget(id),
     large: { cursorOf: ({ id }) => id, shown: ({ minions }) => minions.map(({ id }) => id) },
   });
@@ -40,7 +40,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
           const { store } = estate;
           const drafts = await draftTask({ store, kms, schemas }, input, Date.now());
           const { record, pillars, mutations } = drafts;
-          const events = [taskEvent('task.created', { ...record, state: 'created' })];
+          const events = [buildTaskEvent('task.created', { ...record, state: 'created' })];
           const replayData = fromPlain({ id: record.id, pillars });
           const result = await estate
             .submit({
@@ -51,7 +51,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
               idempotency: buildReplayRow(replayData),
             })
             .catch((error) => {
-              throw asDefaultsRace(error);
+              throw toDefaultsConflictError(error);
             });
           return { result, kept: replayData };
         },
@@ -67,7 +67,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
             updatedAtMs,
             tick,
           } as const;
-          const view = viewTask({ ...task, ...initialFields }, await estate.incarnation(), updatedAtMs);
+          const view = toTaskView({ ...task, ...initialFields }, await estate.incarnation(), updatedAtMs);
           return { view: { ...view, pillars } };
         },
       );
@@ -84,10 +84,10 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
     }),
     implement('GET /tasks/:task_id', async (input) => {
       const task = await tasks.find(input);
-      const isVisible = await selectOn(input.principal, input.permission);
+      const isVisible = await createPermissionFilter(input.principal, input.permission);
       const visible = (await readTaskPillars(estate, task.id)).filter(isVisible);
       const pillars = visible.map(({ pid, name, isSecret }) => ({ pid, name, is_secret: isSecret }));
-      return { body: { ...viewTask(task, await estate.incarnation(), Date.now()), pillars } };
+      return { body: { ...toTaskView(task, await estate.incarnation(), Date.now()), pillars } };
     }),
     // A task's state only moves forward, so If-Match is optional.
     implement('POST /tasks/:task_id/state', async (input) => {
@@ -95,13 +95,13 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
       const task = await tasks.find(input);
       const { id, tick: expectTick } = task;
       if (conditions.ifMatch !== undefined)
-        checkIfMatch(conditions, etagOf(id, await estate.incarnation(), expectTick));
+        checkIfMatch(conditions, buildEtag(id, await estate.incarnation(), expectTick));
       const { state } = body;
       const { clock, atMs } = await estate.submit({
         actor: input.actor,
         door: 'task',
         mutations: [{ kind: 'task.setState', id, expectTick, state }],
-        events: [taskEvent('task.state_changed', { ...task, state })],
+        events: [buildTaskEvent('task.state_changed', { ...task, state })],
       });
       const endedAtMs = isEndState(state) ? atMs : undefined;
       const changedFields = {
@@ -111,7 +111,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
         updatedAtMs: atMs,
         tick: clock.tick,
       };
-      return { body: viewTask({ ...task, ...changedFields }, clock.incarnation, atMs) };
+      return { body: toTaskView({ ...task, ...changedFields }, clock.incarnation, atMs) };
     }),
     // Also deletes the task's pillars.
     implement(
@@ -123,7 +123,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
     implement('POST /tasks/:task_id/token', async (input) => {
       const { principal, call } = input;
       const task = await tasks.find(input);
-      await requireOn(principal, 'pillar:write', toScopeTarget(task.id));
+      await requirePermissionOn(principal, 'pillar:write', toScopeTarget(task.id));
       if (isEndState(task.state)) throw new ColonnadeError('conflict', 'the task has ended');
       return { body: await issueTaskToken(kms, principal, task, call) };
     }),

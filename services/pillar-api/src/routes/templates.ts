@@ -1,48 +1,48 @@
 import { randomBytes } from 'node:crypto';
-import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts';
+import { ColonnadeError, missingRecordOptions, type ScopeTarget } from '@colonnade/contracts';
 import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
-import { everyRow } from '../estate/estate.ts';
-import { templateEvent } from '../estate/estate-events.ts';
-import { asFailedCreate } from '../http/etag.ts';
-import { recordsOf } from '../http/records.ts';
+import { createPermissionFilter, requireNamePermission, requirePermissionOn } from '../auth/rights.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { buildTemplateEvent } from '../estate/estate-events.ts';
+import { toCreatePreconditionError } from '../http/etag.ts';
+import { createRecordHandlers } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import { readTemplateBlock } from '../tasks/identity-block.ts';
-import { asDefaultsRace, draftDefaults, readDefaults } from '../tasks/template-defaults.ts';
-import type { Parts } from './parts.ts';
-import { viewPillar, viewTemplate } from './views.ts';
+import { parseIdentityBlock } from '../tasks/identity-block.ts';
+import { draftDefaults, readDefaults, toDefaultsConflictError } from '../tasks/template-defaults.ts';
+import type { RouteDeps } from './parts.ts';
+import { toPillarView, toTemplateView } from './views.ts';
 
 /**
  * Routes for task templates and the defaults that each user saves for them. A template is a name and a JSON Schema that
  * a task's pillars must match.
  */
-export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): readonly Route[] {
-  const templates = recordsOf(estate, {
+export function templateRoutes({ estate, kms, schemas, idempotency }: RouteDeps): readonly Route[] {
+  const templates = createRecordHandlers(estate, {
     what: 'template',
     find: ({ tpl_id }: { tpl_id: string }) => estate.store.getTemplate(tpl_id),
-    view: viewTemplate,
+    view: toTemplateView,
     target: ({ id }) => toScopeTarget(id),
     large: { cursorOf: ({ id }) => id, shown: ({ schema }) => schema },
   });
   const checkSchema = async (principal: Principal, schema: Value) => {
     await schemas.check(principal.rateKey, schema);
-    readTemplateBlock(schema);
+    parseIdentityBlock(schema);
   };
   const readSavedDefaults = async (principal: Principal, templateId: string) => {
-    const isVisible = await selectOn(principal, 'estate:read');
+    const isVisible = await createPermissionFilter(principal, 'estate:read');
     return (await readDefaults(estate.store, templateId, principal.sub)).filter(isVisible);
   };
   const readDefaultsView = async (principal: Principal, templateId: string) => {
     const saved = await readSavedDefaults(principal, templateId);
     const incarnation = await estate.incarnation();
-    return { items: saved.map((pillar) => viewPillar(pillar, incarnation)) };
+    return { items: saved.map((pillar) => toPillarView(pillar, incarnation)) };
   };
   return [
     implement('POST /tasks/templates', async (input) => {
       const { principal, body, conditions } = input;
       const id = body.id ?? randomBytes(12).toString('hex');
-      await requireOn(principal, 'pillar:write', toScopeTarget(id));
+      await requirePermissionOn(principal, 'pillar:write', toScopeTarget(id));
       await checkSchema(principal, body.schema);
       const { replayed, view } = await idempotency.once(
         input,
@@ -55,11 +55,11 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
               actor: input.actor,
               door: 'task',
               mutations: [{ kind: 'template.put', expect: 'absent', record }],
-              events: [templateEvent('template.created', record)],
+              events: [buildTemplateEvent('template.created', record)],
               idempotency: buildReplayRow(replayData),
             })
             .catch((error) => {
-              throw asFailedCreate(error, conditions);
+              throw toCreatePreconditionError(error, conditions);
             });
           return { result, kept: replayData };
         },
@@ -69,7 +69,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
             ...input,
             params: { tpl_id: (replayData as { id: string }).id },
           });
-          return { view: viewTemplate(template, await estate.incarnation()) };
+          return { view: toTemplateView(template, await estate.incarnation()) };
         },
       );
       return { body: view, location: `/tasks/templates/${encodeURIComponent(view.id)}`, replayed };
@@ -88,7 +88,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
           record: { ...template, ...body },
           door: 'task',
           mutations: [{ kind: 'template.put', expect: template.tick, record }],
-          events: [templateEvent('template.updated', record)],
+          events: [buildTemplateEvent('template.updated', record)],
         };
       }),
     ),
@@ -98,7 +98,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
       templates.remove(async (template) => {
         const { id, tick } = template;
         const defaults = { tgtTypes: ['task_tpl'], tgtId: id } as const;
-        const rows = await Array.fromAsync(everyRow((page) => estate.store.listPillars(defaults, page)));
+        const rows = await Array.fromAsync(iterateRows((page) => estate.store.listPillars(defaults, page)));
         return {
           door: 'task',
           mutations: [
@@ -107,7 +107,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
             ),
             { kind: 'template.delete', id, expect: tick },
           ],
-          events: [templateEvent('template.deleted', template)],
+          events: [buildTemplateEvent('template.deleted', template)],
           known: rows,
         };
       }),
@@ -130,7 +130,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     implement('GET /tasks/template/:tpl_id/defaults', async ({ principal, params: { tpl_id } }) => {
       const template = await estate.store.getTemplate(tpl_id);
       if (template === undefined)
-        throw new ColonnadeError('not_found', 'there is no such template', missing('template'));
+        throw new ColonnadeError('not_found', 'there is no such template', missingRecordOptions('template'));
       return { body: await readDefaultsView(principal, tpl_id) };
     }),
     // Sets and removes defaults in one transaction. They belong to the caller, so If-Match is not needed.
@@ -142,7 +142,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
       const mutations = await draftDefaults({ store: estate.store, kms }, input, id, change);
       if (mutations.length > 0) {
         await estate.submit({ door: 'task', actor: input.actor, mutations }).catch((error) => {
-          throw asDefaultsRace(error);
+          throw toDefaultsConflictError(error);
         });
       }
       return { body: await readDefaultsView(principal, id) };

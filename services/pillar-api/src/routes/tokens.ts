@@ -1,39 +1,39 @@
 import { randomBytes } from 'node:crypto';
-import { type Call, ColonnadeError, missing, restartCall } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, missingRecordOptions, restartCall } from '@colonnade/contracts';
 import type { ApiTokenRecord, Clock } from '@colonnade/estate-store';
-import { checkNewToken, longestTokenLifeS, readerRights, revealScopes } from '@colonnade/identity';
-import { type Withdrawal, withdraw } from '../approvals/withdraw.ts';
+import { checkNewToken, getMaxTokenLifetimeS, getReaderRights, getRevealScopes } from '@colonnade/identity';
+import { type Withdrawal, withdrawProposals } from '../approvals/withdraw.ts';
 import {
-  ended,
-  grantKeyHex,
-  isLive,
+  deriveGrantKeyHex,
+  expireToken,
+  generateToken,
   isLiveAdmin,
   isSignIn,
-  newToken,
+  isTokenLive,
   type TokenDraft,
 } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import { makersOf } from '../auth/person.ts';
+import { buildCreatorChain } from '../auth/person.ts';
 import { isRevocation } from '../auth/revocations.ts';
-import type { Bookkeeping, Estate } from '../estate/estate.ts';
-import { summarise } from '../estate/reasons.ts';
-import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
+import type { BookkeepingMutation, Estate } from '../estate/estate.ts';
+import { recordAuditSummary } from '../estate/reasons.ts';
+import { encodeCursor, parsePageOptions, slicePage } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { isRetired } from '../identity/retired-token.ts';
+import { isRetiredToken } from '../identity/retired-token.ts';
 import { forgetSignIns } from '../identity/sign-ins.ts';
-import type { Parts } from './parts.ts';
-import { viewToken } from './views.ts';
+import type { RouteDeps } from './parts.ts';
+import { toTokenView } from './views.ts';
 
 /**
  * Routes for API tokens. The store keeps only their hashes, and crypto-kms keeps the grant keys of tokens that may
  * reveal secrets or administer.
  */
-export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Route[] {
+export function tokenRoutes({ estate, kms, signInSettings }: RouteDeps): readonly Route[] {
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
-      const lifetimeS = body.expires_in_s ?? longestTokenLifeS(signInSettings);
+      const lifetimeS = body.expires_in_s ?? getMaxTokenLifetimeS(signInSettings);
       checkNewToken(signInSettings, body.sub, lifetimeS);
-      summarise(`user: ${body.sub}`);
+      recordAuditSummary(`user: ${body.sub}`);
       const { inventories_of: inventoriesOf } = body;
       if (inventoriesOf !== undefined && (await estate.store.getMaster(inventoriesOf)) === undefined)
         throw new ColonnadeError('unknown_master', 'inventories_of: no such master', {
@@ -43,7 +43,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
       // Without sign-in, API tokens are named after people, so one created with a bearer token counts as its own name.
       const bearer = signInSettings?.people && principal.bearer?.identity;
       const madeBy = principal.identity ?? principal.madeBy ?? bearer;
-      const { token, record } = newToken(randomBytes(8).toString('hex'), {
+      const { token, record } = generateToken(randomBytes(8).toString('hex'), {
         sub: body.sub,
         roles: body.roles ?? [],
         scopedRoles: body.scoped_roles ?? [],
@@ -51,24 +51,24 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
         createdAtMs: nowMs,
         expiresAtMs: lifetimeS === undefined ? undefined : nowMs + lifetimeS * 1000,
         ...(madeBy && { madeBy }),
-        makers: await makersOf(estate.store, principal),
+        makers: await buildCreatorChain(estate.store, principal),
       });
       await registerToken({ estate, kms }, { principal, call }, record, token);
-      return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
+      return { body: { ...toTokenView(record), token }, location: `/tokens/${record.id}` };
     }),
     implement('GET /tokens', async ({ query }) => {
       const tokens = (await estate.store.listTokens()).filter(isListed);
-      const { rows, next } = cutPage(tokens, pageOptions(query), ({ id }) => id);
-      return { body: { items: rows.map(viewToken), next_cursor: writeCursor(next) } };
+      const { rows, next } = slicePage(tokens, parsePageOptions(query), ({ id }) => id);
+      return { body: { items: rows.map(toTokenView), next_cursor: encodeCursor(next) } };
     }),
     implement('DELETE /tokens/:id', async ({ principal, params: { id }, call }) => {
       const token = await estate.store.getToken(id);
-      if (token === undefined || isRevocation(token) || isRetired(token))
-        throw new ColonnadeError('not_found', 'there is no such token', missing('token'));
-      summarise(`user: ${token.sub}`);
+      if (token === undefined || isRevocation(token) || isRetiredToken(token))
+        throw new ColonnadeError('not_found', 'there is no such token', missingRecordOptions('token'));
+      recordAuditSummary(`user: ${token.sub}`);
       if (isSignIn(token)) {
-        const expireMutation = { kind: 'token.put', expect: undefined, record: ended(token) } as const;
-        await withdraw(estate, buildWithdrawal(principal, token), [expireMutation]);
+        const expireMutation = { kind: 'token.put', expect: undefined, record: expireToken(token) } as const;
+        await withdrawProposals(estate, buildWithdrawal(principal, token), [expireMutation]);
         await forgetSignIns(kms, principal, [token], call);
       } else await deleteToken({ estate, kms, signInSettings }, principal, token, call);
       return {};
@@ -81,8 +81,8 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
  * token are omitted, because they end with that token.
  */
 function isListed(token: ApiTokenRecord): boolean {
-  if (!isSignIn(token)) return !isRevocation(token) && !isRetired(token);
-  return token.identity !== undefined && isLive(token, Date.now());
+  if (!isSignIn(token)) return !isRevocation(token) && !isRetiredToken(token);
+  return token.identity !== undefined && isTokenLive(token, Date.now());
 }
 
 /** How long crypto-kms accepts a token that may not be in the estate yet. */
@@ -96,26 +96,26 @@ const CLEANUP_BUDGET_MS = 2000;
  * token again when no other admin is left.
  */
 async function registerToken(
-  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
-  { principal, call }: { principal: Principal; call: Call },
+  { estate, kms }: Pick<RouteDeps, 'estate' | 'kms'>,
+  { principal, call }: { principal: Principal; call: CallContext },
   record: TokenDraft,
   token: string,
 ): Promise<void> {
   const register = async (untilMs: number | undefined) => {
-    const rights = readerRights(record);
+    const rights = getReaderRights(record);
     if (rights.length === 0) return;
     const reader = {
       token_id: record.id,
       sub: record.sub,
       rights,
-      ...revealScopes(record),
-      grant_key_hex: grantKeyHex(token),
+      ...getRevealScopes(record),
+      grant_key_hex: deriveGrantKeyHex(token),
       expires_at_ms: untilMs ?? null,
     };
     await kms.putReader(principal, reader, call);
   };
   const expiresAtMs = Math.min(record.expiresAtMs ?? Number.POSITIVE_INFINITY, Date.now() + PROVISIONAL_MS);
-  const write = (mutation: Bookkeeping) =>
+  const write = (mutation: BookkeepingMutation) =>
     estate.write({ by: principal.sub, mutations: [mutation], events: [] });
   let writeClock: Clock | undefined;
   try {
@@ -125,7 +125,7 @@ async function registerToken(
   } catch (error) {
     // Try to clean up with a fresh time budget, since the request's may be spent. Anything left over expires by itself,
     // and its token was never shown.
-    if (readerRights(record).length > 0) {
+    if (getReaderRights(record).length > 0) {
       const cleanupCall = restartCall(CLEANUP_BUDGET_MS, call);
       await kms.deleteReader(principal, record.id, cleanupCall).catch(() => undefined);
     }
@@ -142,24 +142,26 @@ async function registerToken(
  * forgets both.
  */
 async function deleteToken(
-  { estate, kms, signInSettings }: Pick<Parts, 'estate' | 'kms' | 'signInSettings'>,
+  { estate, kms, signInSettings }: Pick<RouteDeps, 'estate' | 'kms' | 'signInSettings'>,
   principal: Principal,
   token: ApiTokenRecord,
-  call: Call,
+  call: CallContext,
 ): Promise<void> {
-  const write = (mutations: readonly Bookkeeping[]) =>
+  const write = (mutations: readonly BookkeepingMutation[]) =>
     estate.write({ by: principal.sub, mutations, events: [] });
   let expect = token.tick;
   if (token.roles.includes('admin')) {
-    const expireMutation = { kind: 'token.put', expect, record: ended(token) } as const;
+    const expireMutation = { kind: 'token.put', expect, record: expireToken(token) } as const;
     const needsOther = principal.identity !== undefined && !signInSettings?.retire_bootstrap_token;
     const adminGuard = needsOther
       ? await buildAnyAdminGuard(estate, token)
       : buildCallerAdminGuard(principal, token);
     expect = (await write([adminGuard, expireMutation])).clock.tick;
   }
-  if (readerRights(token).length > 0) await kms.deleteReader(principal, token.id, call);
-  await withdraw(estate, buildWithdrawal(principal, token), [{ kind: 'token.delete', id: token.id, expect }]);
+  if (getReaderRights(token).length > 0) await kms.deleteReader(principal, token.id, call);
+  await withdrawProposals(estate, buildWithdrawal(principal, token), [
+    { kind: 'token.delete', id: token.id, expect },
+  ]);
 }
 
 function buildWithdrawal({ sub }: Principal, { id }: ApiTokenRecord): Withdrawal {
@@ -174,7 +176,7 @@ function buildWithdrawal({ sub }: Principal, { id }: ApiTokenRecord): Withdrawal
  * Ensures that the caller's own admin token survives a deletion, because only an admin can create another. Other admin
  * tokens don't count: the response that contained one may have been lost, so nobody may have it.
  */
-function buildCallerAdminGuard(principal: Principal, token: ApiTokenRecord): Bookkeeping {
+function buildCallerAdminGuard(principal: Principal, token: ApiTokenRecord): BookkeepingMutation {
   if (principal.tokenId === undefined) {
     throw new ColonnadeError(
       'forbidden',
@@ -192,7 +194,7 @@ function buildCallerAdminGuard(principal: Principal, token: ApiTokenRecord): Boo
  * Ensures that some admin token remains when the caller is a signed-in admin, who has no permanent token. Otherwise the
  * next start would bring back the bootstrap token.
  */
-async function buildAnyAdminGuard(estate: Estate, token: ApiTokenRecord): Promise<Bookkeeping> {
+async function buildAnyAdminGuard(estate: Estate, token: ApiTokenRecord): Promise<BookkeepingMutation> {
   const tokens = await estate.store.listTokens();
   const other = tokens.find((candidate) => candidate.id !== token.id && isLiveAdmin(candidate, Date.now()));
   if (other !== undefined) return { kind: 'token.requireAdmin', id: other.id };

@@ -2,54 +2,54 @@ import { setImmediate } from 'node:timers/promises';
 import { ColonnadeError, isWholeSecret, remainingMs } from '@colonnade/contracts';
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
-import { isMarker, outlineOf } from '@colonnade/value/outline';
+import { isMarker, valueToOutline } from '@colonnade/value/outline';
 import { createEmergencyReader, readEmergencyIds, requireAcknowledged } from '../approvals/emergencies.ts';
 import { createPastTargets } from '../auth/past-targets.ts';
-import { requireOn, selectOn } from '../auth/rights.ts';
+import { createPermissionFilter, requirePermissionOn } from '../auth/rights.ts';
 import { withReasons } from '../estate/reasons.ts';
-import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
+import { toDisplayContent, toDisplayValue, toIsoTime, toOutlineFields } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
-import { checkIfMatch, etagOf } from '../http/etag.ts';
-import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { buildEtag, checkIfMatch } from '../http/etag.ts';
+import { encodeCursor, fillPage, parsePageOptions } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import type { Parts } from './parts.ts';
+import type { RouteDeps } from './parts.ts';
 import { requireDeletable } from './pillars.ts';
 
 /** The part of a request's time budget that is reserved for sending the response. */
 const RESPONSE_RESERVE_MS = 500;
 
 /** Routes that list, compare and purge the versions of pillars, including deleted ones. */
-export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
+export function versionRoutes({ estate, retention }: RouteDeps): readonly Route[] {
   const readEmergencies = createEmergencyReader(estate);
   const buildVersionViews = async (versions: readonly PillarVersion[]) => {
     const emergencies = await readEmergencyIds(estate.store, versions);
     const views = versions.map((version) => ({
-      ...viewVersion(version),
+      ...toVersionView(version),
       emergency: emergencies.get(version.tick),
     }));
     return await withReasons(estate.store, views);
   };
   return [
     implement('GET /pillars/:pid/versions', async ({ principal, permission, params: { pid }, query }) => {
-      const isVisible = await selectOn(principal, permission);
+      const isVisible = await createPermissionFilter(principal, permission);
       const past = createPastTargets(estate.store, principal);
-      const { after, limit } = pageOptions(query);
+      const { after, limit } = parsePageOptions(query);
       const { rows, next } = await fillPage(
         { after: parseCursorTick(after), limit },
         (page) => readVersions(estate.store, pid, { ...page, newestFirst: query.order === 'newest' }),
         async (version) => isVisible(await past.locateVersion(version)),
         ({ tick }) => tick,
-        shownContent,
+        toDisplayContent,
       );
       if (rows.length === 0 && after === undefined) throw pillarNotFoundError();
       const items = await buildVersionViews(rows);
-      return { body: { items, next_cursor: writeCursor(next?.toString()) } };
+      return { body: { items, next_cursor: encodeCursor(next?.toString()) } };
     }),
     implement('GET /pillars/:pid/versions/:tick', async ({ principal, permission, params }) => {
       const version = await estate.store.getVersion(params.pid, Number(params.tick));
       if (version === undefined) throw new ColonnadeError('not_found', 'there is no such version');
       const past = createPastTargets(estate.store, principal);
-      await requireOn(principal, permission, await past.locateVersion(version));
+      await requirePermissionOn(principal, permission, await past.locateVersion(version));
       return { body: (await buildVersionViews([version]))[0] };
     }),
     implement('GET /pillars/:pid/diff', async ({ principal, permission, params, query }) => {
@@ -64,7 +64,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
           : await find(query.from, 'from');
       const past = createPastTargets(estate.store, principal);
       for (const version of [from, to])
-        await requireOn(principal, permission, await past.locateVersion(version));
+        await requirePermissionOn(principal, permission, await past.locateVersion(version));
       return { body: toDiffView(from, to) };
     }),
     // Purges old values that should never have been stored unencrypted. The current value stays, so there is no event.
@@ -81,7 +81,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       const pillar = await estate.store.getPillar(pid);
       if (pillar !== undefined) {
         await requireDeletable(estate, principal, pillar);
-        checkIfMatch(conditions, etagOf(pid, await estate.incarnation(), pillar.tick));
+        checkIfMatch(conditions, buildEtag(pid, await estate.incarnation(), pillar.tick));
       }
       if (actor.way !== 'propose') requireAcknowledged(pid, await readEmergencies());
       await estate.submit({
@@ -92,18 +92,18 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       return {};
     }),
     implement('GET /history/deleted', async ({ principal, permission, query }) => {
-      const isVisible = await selectOn(principal, permission);
+      const isVisible = await createPermissionFilter(principal, permission);
       const past = createPastTargets(estate.store, principal);
       const { rows, next } = await fillPage<PillarVersion, string>(
-        pageOptions(query),
+        parsePageOptions(query),
         // Yield between slices of the history so that other requests can run.
         (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
         async (version) => isVisible(await past.locateVersion(version)),
         ({ pid }) => pid,
-        shownContent,
+        toDisplayContent,
       );
-      const items = rows.map((version) => ({ ...viewVersion(version), pid: version.pid }));
-      return { body: { items, next_cursor: writeCursor(next) } };
+      const items = rows.map((version) => ({ ...toVersionView(version), pid: version.pid }));
+      return { body: { items, next_cursor: encodeCursor(next) } };
     }),
     implement('GET /history/retention', async () => {
       const { keepVersions, keepDays, runMs } = retention.settings;
@@ -154,19 +154,19 @@ export async function findVersion(
 }
 
 /** Formats a version for a response, with secrets masked and a purged value as null. */
-export function viewVersion(version: PillarVersion) {
+export function toVersionView(version: PillarVersion) {
   return {
     op: version.op,
     tgt_type: version.tgtType,
     tgt_id: version.tgtId,
     pillarenv: version.pillarenv,
     name: version.name,
-    value: version.purged ? null : shownValue(version),
+    value: version.purged ? null : toDisplayValue(version),
     is_secret: version.isSecret,
-    ...outlineFields(version),
+    ...toOutlineFields(version),
     purged: version.purged,
     by: version.updatedBy,
-    at: viewTime(version.updatedAtMs),
+    at: toIsoTime(version.updatedAtMs),
     clock: version.tick,
   };
 }
@@ -176,8 +176,8 @@ export function viewVersion(version: PillarVersion) {
  * comparing plaintexts would let a caller guess them.
  */
 function toDiffView(from: PillarVersion, to: PillarVersion) {
-  const { value: _from, outline: earlier, ...before } = viewVersion(from);
-  const { value: _to, outline: later, ...after } = viewVersion(to);
+  const { value: _from, outline: earlier, ...before } = toVersionView(from);
+  const { value: _to, outline: later, ...after } = toVersionView(to);
   const versions = { pid: from.pid, from: before, to: after };
   if (from.tick !== to.tick && (from.purged || to.purged))
     return { ...versions, value_changed: null, changes: [], changes_more: false };
@@ -187,8 +187,8 @@ function toDiffView(from: PillarVersion, to: PillarVersion) {
   const { changes, more } =
     from.isSecret || to.isSecret
       ? diffValues(
-          from.isSecret ? (earlier ?? null) : outlineOf(from.value),
-          to.isSecret ? (later ?? null) : outlineOf(to.value),
+          from.isSecret ? (earlier ?? null) : valueToOutline(from.value),
+          to.isSecret ? (later ?? null) : valueToOutline(to.value),
           isMarker,
         )
       : diffValues(from.value, to.value);

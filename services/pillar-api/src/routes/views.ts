@@ -18,10 +18,10 @@ import {
 import {
   type ApiTokenRecord,
   type CollectionRecord,
+  getExplicitCollections,
   isLiveTask,
   type MasterRecord,
   type MinionRecord,
-  namedCollections,
   type PillarRecord,
   type ServiceRecord,
   type TaskRecord,
@@ -29,36 +29,42 @@ import {
 } from '@colonnade/estate-store';
 import { parseValue } from '@colonnade/value';
 import type { z } from 'zod';
-import { kindOf } from '../auth/revocations.ts';
-import { outlineFields, serveField, shownValue, viewOptionalTime, viewTime } from '../estate/view-fields.ts';
-import { etagOf } from '../http/etag.ts';
+import { getRevocationKind } from '../auth/revocations.ts';
+import {
+  toDisplayValue,
+  toIsoTime,
+  toOptionalIsoTime,
+  toOutlineFields,
+  toServeField,
+} from '../estate/view-fields.ts';
+import { buildEtag } from '../http/etag.ts';
 import type { RewrapStatus } from '../secrets/rewrap/worker.ts';
-import { typesOf } from '../service-events/own-types.ts';
-import { subscriberOf } from '../subscriptions/subscriber.ts';
-import { viewIdentityBlock } from '../tasks/identity-block.ts';
+import { getEventTypes } from '../service-events/own-types.ts';
+import { toSubscriber } from '../subscriptions/subscriber.ts';
+import { toIdentityBlockView } from '../tasks/identity-block.ts';
 
 // Converts stored records to the form that responses use.
 
-export function viewPillar(pillar: PillarRecord, incarnation: string): PillarView {
+export function toPillarView(pillar: PillarRecord, incarnation: string): PillarView {
   return {
     pid: pillar.pid,
     tgt_type: pillar.tgtType,
     tgt_id: pillar.tgtId,
     pillarenv: pillar.pillarenv,
     name: pillar.name,
-    value: shownValue(pillar),
+    value: toDisplayValue(pillar),
     is_secret: pillar.isSecret,
-    ...outlineFields(pillar),
+    ...toOutlineFields(pillar),
     created_by: pillar.createdBy,
     updated_by: pillar.updatedBy,
-    created_at: viewTime(pillar.createdAtMs),
-    updated_at: viewTime(pillar.updatedAtMs),
+    created_at: toIsoTime(pillar.createdAtMs),
+    updated_at: toIsoTime(pillar.updatedAtMs),
     clock: pillar.tick,
-    etag: etagOf(pillar.pid, incarnation, pillar.tick),
+    etag: buildEtag(pillar.pid, incarnation, pillar.tick),
   };
 }
 
-export function viewCollection(
+export function toCollectionView(
   collection: CollectionRecord,
   incarnation: string,
 ): z.output<typeof zCollectionView> {
@@ -71,75 +77,75 @@ export function viewCollection(
     pillarenv: collectionEnv(id, owner),
     ...(rule === undefined ? {} : { rule: parseValue(rule) }),
     clock: tick,
-    etag: etagOf(id, incarnation, tick),
+    etag: buildEtag(id, incarnation, tick),
   };
 }
 
-export function viewService(service: ServiceRecord, incarnation: string): z.output<typeof zServiceView> {
+export function toServiceView(service: ServiceRecord, incarnation: string): z.output<typeof zServiceView> {
   const { id, enrolmentIds, tick } = service;
-  const types = [...typesOf(service)];
+  const types = [...getEventTypes(service)];
   return {
     id,
     types,
-    subscription: subscriberOf(service)?.wants,
+    subscription: toSubscriber(service)?.wants,
     enrolment_ids: [...enrolmentIds],
     clock: tick,
-    etag: etagOf(id, incarnation, tick),
+    etag: buildEtag(id, incarnation, tick),
   };
 }
 
-export function viewMaster(master: MasterRecord, incarnation: string): z.output<typeof zMasterView> {
+export function toMasterView(master: MasterRecord, incarnation: string): z.output<typeof zMasterView> {
   return {
     id: master.id,
     envs: [...master.envs],
     on_unknown_minion: master.onUnknownMinion,
-    ...serveField(master.serve),
+    ...toServeField(master.serve),
     token_ids: [...master.tokenIds],
     clock: master.tick,
-    etag: etagOf(master.id, incarnation, master.tick),
+    etag: buildEtag(master.id, incarnation, master.tick),
   };
 }
 
-export function viewMinion(minion: MinionRecord, incarnation: string): z.output<typeof zMinionView> {
+export function toMinionView(minion: MinionRecord, incarnation: string): z.output<typeof zMinionView> {
   return {
     master: minion.master,
     id: minion.id,
-    collections: [...namedCollections(minion)],
+    collections: [...getExplicitCollections(minion)],
     ...(minion.byRule === undefined ? {} : { rule_collections: [...minion.byRule] }),
     registered_by: minion.registeredBy,
     clock: minion.tick,
-    etag: etagOf(`${minion.master}/${minion.id}`, incarnation, minion.tick),
+    etag: buildEtag(`${minion.master}/${minion.id}`, incarnation, minion.tick),
   };
 }
 
-export function viewToken(token: Omit<ApiTokenRecord, 'tick'>): z.output<typeof zTokenView> {
+export function toTokenView(token: Omit<ApiTokenRecord, 'tick'>): z.output<typeof zTokenView> {
   return {
     id: token.id,
     sub: token.sub,
     roles: [...token.roles],
     scoped_roles: [...token.scopedRoles],
     inventories_of: token.inventoriesOf,
-    created_at: viewTime(token.createdAtMs),
-    expires_at: viewOptionalTime(token.expiresAtMs),
-    last_used_at: viewOptionalTime(token.lastUsedAtMs),
+    created_at: toIsoTime(token.createdAtMs),
+    expires_at: toOptionalIsoTime(token.expiresAtMs),
+    last_used_at: toOptionalIsoTime(token.lastUsedAtMs),
     identity: token.identity,
     made_by: token.madeBy,
   };
 }
 
-export function viewRevocation(record: Omit<ApiTokenRecord, 'tick'>): z.output<typeof zRevocationView> {
-  const isUser = kindOf(record) === 'sub';
+export function toRevocationView(record: Omit<ApiTokenRecord, 'tick'>): z.output<typeof zRevocationView> {
+  const isUser = getRevocationKind(record) === 'sub';
   return {
     id: record.id,
     sub: isUser ? record.sub : null,
     jti: isUser ? null : record.sub,
-    revoked_at: viewTime(record.createdAtMs),
-    ends_at: viewTime(record.expiresAtMs ?? record.createdAtMs),
+    revoked_at: toIsoTime(record.createdAtMs),
+    ends_at: toIsoTime(record.expiresAtMs ?? record.createdAtMs),
   };
 }
 
 /** @param usage the number of values stored under each kid */
-export function viewKeyVersion(
+export function toKeyVersionView(
   key: { name: string; min_version: number },
   keyVersion: z.output<typeof zKeyVersion>,
   usage: ReadonlyMap<string, number>,
@@ -154,21 +160,21 @@ export function viewKeyVersion(
     encryptions,
     opens: version >= key.min_version && state !== 'destroyed',
     values: usage.get(kid) ?? 0,
-    created_at: viewTime(keyVersion.created_at_ms),
-    active_from: viewTime(keyVersion.active_from_ms),
-    destroyed_at: viewOptionalTime(keyVersion.destroyed_at_ms ?? undefined),
-    erased_after: viewOptionalTime(keyVersion.erase_after_ms ?? undefined),
+    created_at: toIsoTime(keyVersion.created_at_ms),
+    active_from: toIsoTime(keyVersion.active_from_ms),
+    destroyed_at: toOptionalIsoTime(keyVersion.destroyed_at_ms ?? undefined),
+    erased_after: toOptionalIsoTime(keyVersion.erase_after_ms ?? undefined),
   };
 }
 
-export function viewRewrap({ key, kid, left, pending, run }: RewrapStatus): z.output<typeof zRewrapView> {
+export function toRewrapView({ key, kid, left, pending, run }: RewrapStatus): z.output<typeof zRewrapView> {
   const isRunning = run !== undefined && run.finishedAtMs === undefined;
   return {
     name: key.name,
     state: isRunning ? 'running' : 'idle',
     kid,
     left,
-    ...(pending && { pending: { kid: pending.kid, active_from: viewTime(pending.active_from_ms) } }),
+    ...(pending && { pending: { kid: pending.kid, active_from: toIsoTime(pending.active_from_ms) } }),
     run:
       run === undefined
         ? null
@@ -177,14 +183,17 @@ export function viewRewrap({ key, kid, left, pending, run }: RewrapStatus): z.ou
             kid: run.kid,
             rewrapped: run.rewrapped,
             failed: run.failed,
-            started_at: viewTime(run.startedAtMs),
-            updated_at: viewTime(run.updatedAtMs),
-            finished_at: viewOptionalTime(run.finishedAtMs),
+            started_at: toIsoTime(run.startedAtMs),
+            updated_at: toIsoTime(run.updatedAtMs),
+            finished_at: toOptionalIsoTime(run.finishedAtMs),
           },
   };
 }
 
-export function viewTemplate(template: TemplateRecord, incarnation: string): z.output<typeof zTemplateView> {
+export function toTemplateView(
+  template: TemplateRecord,
+  incarnation: string,
+): z.output<typeof zTemplateView> {
   const { id, name, schema, tick } = template;
   return {
     id,
@@ -192,12 +201,12 @@ export function viewTemplate(template: TemplateRecord, incarnation: string): z.o
     schema,
     ...toAuthorshipFields(template),
     clock: tick,
-    etag: etagOf(id, incarnation, tick),
+    etag: buildEtag(id, incarnation, tick),
   };
 }
 
 /** @param nowMs the time used to decide whether the task is still active */
-export function viewTask(task: TaskRecord, incarnation: string, nowMs: number): z.output<typeof zTaskView> {
+export function toTaskView(task: TaskRecord, incarnation: string, nowMs: number): z.output<typeof zTaskView> {
   const { id, state, expiresAtMs, endedAtMs, tick } = task;
   return {
     id,
@@ -207,12 +216,12 @@ export function viewTask(task: TaskRecord, incarnation: string, nowMs: number): 
     minions: task.minions.map((minion) => ({ master: minion.master, minion_id: minion.id })),
     collections: [...task.collections],
     pillarenv: taskEnv(id),
-    ...viewIdentityBlock(task),
+    ...toIdentityBlockView(task),
     ...toAuthorshipFields(task),
-    expires_at: expiresAtMs === undefined ? null : viewTime(expiresAtMs),
-    ended_at: endedAtMs === undefined ? null : viewTime(endedAtMs),
+    expires_at: expiresAtMs === undefined ? null : toIsoTime(expiresAtMs),
+    ended_at: endedAtMs === undefined ? null : toIsoTime(endedAtMs),
     clock: tick,
-    etag: etagOf(id, incarnation, tick),
+    etag: buildEtag(id, incarnation, tick),
   };
 }
 
@@ -222,7 +231,7 @@ function toAuthorshipFields(
   return {
     created_by: record.createdBy,
     updated_by: record.updatedBy,
-    created_at: viewTime(record.createdAtMs),
-    updated_at: viewTime(record.updatedAtMs),
+    created_at: toIsoTime(record.createdAtMs),
+    updated_at: toIsoTime(record.updatedAtMs),
   };
 }

@@ -4,14 +4,14 @@ import type { EstateStore, PillarDraft } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
 import { isRotation } from '@colonnade/value/changes';
 import { findDifferences } from '@colonnade/value/diff';
-import { isMarker, markersIn, outlineOf, showPath } from '@colonnade/value/outline';
-import type { CoverageOf } from '../effects/coverage.ts';
+import { describeFieldPath, isMarker, listMarkers, valueToOutline } from '@colonnade/value/outline';
+import type { CoverageLookup } from '../effects/coverage.ts';
 import { findEffects } from '../effects/effects.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
-import type { Change, Outcome, PillarChange } from '../estate/pipeline-types.ts';
+import type { ChangeOutcome, ChangeRequest, PillarChange } from '../estate/pipeline-types.ts';
 import { isGenerated } from '../generated/slots.ts';
-import { findOwner } from '../git/owners.ts';
-import { withAllBelow } from '../minions/reach.ts';
+import { findDriftedRepository } from '../git/owners.ts';
+import { includeDescendants } from '../minions/reach.ts';
 
 type Deps = { store: EstateStore; references: ReferenceCache; logFailure(error: unknown): void };
 
@@ -26,8 +26,8 @@ const SAMPLE_SIZE = 50;
 /** Returns undefined unless the change is a direct write to exactly one pillar. */
 export async function describeWrite(
   deps: Deps,
-  { actor, bulk, proposal }: Change,
-  { pillars, mutations, warnings }: Outcome,
+  { actor, bulk, proposal }: ChangeRequest,
+  { pillars, mutations, warnings }: ChangeOutcome,
 ): Promise<WriteOutcome | undefined> {
   if (bulk !== undefined || proposal !== undefined || actor.way === 'propose') return undefined;
   const [pillarChange, otherChange] = pillars.filter(
@@ -38,7 +38,7 @@ export async function describeWrite(
   const { before, after } = pillarChange;
   const verb = classifyWrite(pillarChange);
   const changes = listChanges(pillarChange);
-  const owner = await findOwner(deps.store, pillarChange);
+  const owner = await findDriftedRepository(deps.store, pillarChange);
   // Even a count would let a caller with scoped roles test guesses about the values in other scopes.
   const readsAll = actor.request?.principal.access.whole.has('estate:read') === true;
   // The comparison identifies a generated value by its recipe, so it would miss a rotation.
@@ -88,32 +88,32 @@ function toPlaceView(pillar: PillarDraft): WriteOutcome['pillar'] {
 /** Returns the pillar as an outline, or undefined if it is missing or a whole secret. */
 function getOutline(pillar: PillarDraft | undefined): Value | undefined {
   if (pillar === undefined) return undefined;
-  return pillar.isSecret ? readOutline(pillar.value)?.value : outlineOf(pillar.value);
+  return pillar.isSecret ? readOutline(pillar.value)?.value : valueToOutline(pillar.value);
 }
 
 function listChanges({ before, after }: PillarChange): WriteOutcome['changes'] {
   const [previous, current] = [getOutline(before), getOutline(after)];
   if (after === undefined || current === undefined) return [];
-  if (before === undefined) return [{ path: showPath([], after.name), after: current }];
+  if (before === undefined) return [{ path: describeFieldPath([], after.name), after: current }];
   if (previous === undefined) return [];
   const holdsSecret = (side: Value | undefined) =>
-    markersIn(side ?? null).some(({ tag }) => tag === '!sealed');
+    listMarkers(side ?? null).some(({ tag }) => tag === '!sealed');
   return Array.from(findDifferences(previous, current, isMarker), ({ steps, ...sides }) => {
     // Don't repeat a plain value that is becoming a secret.
     const isSealed = sides.before !== undefined && !holdsSecret(sides.before) && holdsSecret(sides.after);
-    return { path: showPath(steps, after.name), ...sides, ...(isSealed && { before: SECRET_MASK }) };
+    return { path: describeFieldPath(steps, after.name), ...sides, ...(isSealed && { before: SECRET_MASK }) };
   });
 }
 
 /** Returns undefined if the comparison fails or takes too long, because that must not stop the write. */
 async function countMinions(
   { store, references, logFailure }: Deps,
-  mutations: Outcome['mutations'],
+  mutations: ChangeOutcome['mutations'],
   signal: AbortSignal,
   sample?: () => Promise<string[]>,
 ): Promise<Pick<WriteOutcome, 'affected' | 'warnings'> | undefined> {
   const warnings: string[] = [];
-  let getCoverage: CoverageOf | undefined;
+  let getCoverage: CoverageLookup | undefined;
   try {
     const { affected: count, changes } = await findEffects(store, references, mutations, {
       signal,
@@ -138,7 +138,7 @@ async function sampleMinions(
   { tgtType, tgtId, pillarenv }: PillarDraft,
 ): Promise<string[]> {
   if (tgtType !== 'root' && tgtType !== 'collection') return [pillarenv];
-  const filter = tgtType === 'root' ? {} : { collections: [...(await withAllBelow(store, [tgtId]))] };
+  const filter = tgtType === 'root' ? {} : { collections: [...(await includeDescendants(store, [tgtId]))] };
   const { rows } = await store.listMinions(filter, { after: undefined, limit: SAMPLE_SIZE });
   return rows.map(({ id, master }) => minionEnv(id, master));
 }

@@ -4,7 +4,7 @@ const MAX_LISTED_VALUES = 20;
 const MAX_LIST_CHARS = 160;
 
 /** Returns ajv's message, but lists the allowed values of an `enum`. It quotes only the schema, never the value. */
-export function describeError({ keyword, params, message = `breaks ${keyword}` }: ErrorObject): string {
+export function describeAjvError({ keyword, params, message = `breaks ${keyword}` }: ErrorObject): string {
   if (keyword !== 'enum') return message;
   const allowed = params.allowedValues as readonly unknown[];
   const listed: string[] = [];

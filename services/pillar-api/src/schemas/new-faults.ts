@@ -1,21 +1,21 @@
 import type { ErrorObject } from 'ajv';
-import { describeError } from './describe-error.ts';
-import { pointer, SECRET_KEYWORD } from './keywords.ts';
-import type { Fault, Validator } from './validator.ts';
+import { describeAjvError } from './describe-error.ts';
+import { joinPointer, SECRET_KEYWORD } from './keywords.ts';
+import type { SchemaValidator, SchemaViolation } from './validator.ts';
 
 /** A merged value as JSON. `unknown` lists the JSON pointers of placeholder strings, such as those for secrets. */
-export type Instance = { json: string; unknown: readonly string[] };
+export type SchemaInstance = { json: string; unknown: readonly string[] };
 
 /** A value after a change and, if a schema applied to it then, before the change. */
-export type Case = {
-  after: Instance;
-  before: Instance | undefined;
+export type ValidationCase = {
+  after: SchemaInstance;
+  before: SchemaInstance | undefined;
   /** More layers may follow, so a missing key is not an error. */
   isPartial: boolean;
 };
 
 /** The cases for one schema. `former` is the schema that applied before the change. Both are JSON strings. */
-export type Cases = { schema: string; former: string; cases: readonly Case[] };
+export type ValidationCases = { schema: string; former: string; cases: readonly ValidationCase[] };
 
 const MAX_VIOLATIONS = 10;
 const MAX_MESSAGE_CHARS = 200;
@@ -29,11 +29,11 @@ const MISSING_DATA_KEYWORDS = new Set([
 const CHOICE_KEYWORDS = new Set(['anyOf', 'oneOf', 'contains']);
 
 /** Returns the first few violations that a value did not have before. They never quote a value. */
-export function findNewFaults(
-  validator: Validator,
-  getPreviousValidator: () => Validator,
-  validationCase: Case,
-): Fault[] {
+export function findNewViolations(
+  validator: SchemaValidator,
+  getPreviousValidator: () => SchemaValidator,
+  validationCase: ValidationCase,
+): SchemaViolation[] {
   const violations = findViolations(validator, validationCase.after, validationCase.isPartial);
   if (violations.size > 0 && validationCase.before !== undefined)
     for (const key of findViolations(
@@ -46,10 +46,10 @@ export function findNewFaults(
 }
 
 function findViolations(
-  validator: Validator,
-  { json, unknown }: Instance,
+  validator: SchemaValidator,
+  { json, unknown }: SchemaInstance,
   isPartial: boolean,
-): Map<string, Fault> {
+): Map<string, SchemaViolation> {
   const errors = validator.errorsOf(JSON.parse(json));
   const placeholders = new Set(unknown);
   const isInconclusive = ({ instancePath, keyword }: ErrorObject) =>
@@ -85,11 +85,11 @@ function isNestedError(part: ErrorObject, parent: ErrorObject): boolean {
 }
 
 /** ajv's message does not name an unexpected key, so add it to the path. */
-function toViolation(error: ErrorObject): Fault {
+function toViolation(error: ErrorObject): SchemaViolation {
   const { instancePath, keyword, params } = error;
   const key: unknown = params.additionalProperty ?? params.unevaluatedProperty;
-  if (typeof key === 'string') return { path: pointer(instancePath, key), message: 'is not allowed' };
+  if (typeof key === 'string') return { path: joinPointer(instancePath, key), message: 'is not allowed' };
   if (keyword === 'const' && typeof params.allowedValue === 'boolean')
     return { path: instancePath, message: `must be ${params.allowedValue}` };
-  return { path: instancePath, message: describeError(error).slice(0, MAX_MESSAGE_CHARS).toWellFormed() };
+  return { path: instancePath, message: describeAjvError(error).slice(0, MAX_MESSAGE_CHARS).toWellFormed() };
 }

@@ -1,33 +1,33 @@
 import type { Value } from '@colonnade/value';
 import {
-  alwaysWith,
-  branchesOf,
-  type Defaults,
-  hasAnySite,
-  hasSite,
-  isBranchOf,
-  propertyOf,
+  declaresProperty,
+  declaresPropertyInAnyBranch,
+  findPropertyLocation,
+  isBranchCompatible,
+  listBranchGroups,
+  listUnconditionalSchemas,
+  type TemplateDefaults,
 } from './fitting.ts';
-import type { Validator } from './validator.ts';
+import type { SchemaValidator } from './validator.ts';
 
 /** Where defaults go in a schema; `rebuild.ts` puts them there. */
-export type Edits = {
+export type SchemaEdits = {
   /** The defaults to set directly on a property, keyed by the property's location. */
   inPlace: Map<string, Value>;
   /** Additions to make alongside a schema, keyed by its location. */
-  beside: Map<string, Beside>;
+  beside: Map<string, SchemaAdditions>;
   /** The names of the defaults that were placed. */
   placed: Set<string>;
 };
 
-export type Beside = {
+export type SchemaAdditions = {
   /** Properties that carry nothing but a default. */
   properties: Map<string, Value>;
   /**
    * Copies of schemas, each with its own edits. The originals already apply at this location, so the copies add no
    * constraints.
    */
-  copies: { of: string; edits: Edits }[];
+  copies: { of: string; edits: SchemaEdits }[];
 };
 
 /** Any more copies would make the schema unreadable. */
@@ -39,21 +39,28 @@ const MAX_COPIES = 50;
  * for shared branches, into a copy of them. A branch gets defaults only if none of the defaults contradicts it.
  * @param defaults the defaults that satisfy the schema and have a property in it
  */
-export function findPlaces(validator: Validator, defaults: Defaults): Edits {
+export function planDefaultEdits(validator: SchemaValidator, defaults: TemplateDefaults): SchemaEdits {
   const budget = { copies: MAX_COPIES };
   return placeDefaults({ validator, defaults, room: budget }, '', [...defaults.keys()], false);
 }
 
-type Search = { validator: Validator; defaults: Defaults; room: { copies: number } };
+type Search = { validator: SchemaValidator; defaults: TemplateDefaults; room: { copies: number } };
 
 /** @param isCopy whether this is a copy, which can be edited freely because nothing refers to it */
-function placeDefaults(search: Search, location: string, names: readonly string[], isCopy: boolean): Edits {
-  const edits: Edits = { inPlace: new Map(), beside: new Map(), placed: new Set() };
+function placeDefaults(
+  search: Search,
+  location: string,
+  names: readonly string[],
+  isCopy: boolean,
+): SchemaEdits {
+  const edits: SchemaEdits = { inPlace: new Map(), beside: new Map(), placed: new Set() };
   if (!isCopy && search.validator.index.isTarget(location)) {
     placeAlongside(search, edits, location, location, names);
     return edits;
   }
-  const pending = new Set(names.filter((name) => hasAnySite(search.validator, location, name)));
+  const pending = new Set(
+    names.filter((name) => declaresPropertyInAnyBranch(search.validator, location, name)),
+  );
   placeOnProperties(search, edits, location, pending, isCopy);
   placeInUnconditional(search, edits, location, pending, isCopy);
   placeInBranches(search, edits, location, pending, isCopy);
@@ -63,13 +70,13 @@ function placeDefaults(search: Search, location: string, names: readonly string[
 /** Places the names that are direct properties of this schema, and removes them from `pending`. */
 function placeOnProperties(
   { validator, defaults }: Search,
-  edits: Edits,
+  edits: SchemaEdits,
   location: string,
   pending: Set<string>,
   isCopy: boolean,
 ): void {
   for (const name of pending) {
-    const property = propertyOf(validator, location, name);
+    const property = findPropertyLocation(validator, location, name);
     if (property === undefined) continue;
     const value = defaults.get(name) as Value;
     if (isCopy || !validator.index.isTarget(property)) edits.inPlace.set(property, value);
@@ -84,22 +91,22 @@ function placeOnProperties(
  */
 function placeInUnconditional(
   search: Search,
-  edits: Edits,
+  edits: SchemaEdits,
   location: string,
   pending: Set<string>,
   isCopy: boolean,
 ): void {
   const { validator } = search;
   const ref = validator.index.refOf(location);
-  const unconditional = alwaysWith(validator, location);
+  const unconditional = listUnconditionalSchemas(validator, location);
   for (const next of unconditional) {
-    const directNames = [...pending].filter((name) => hasSite(validator, next, name));
+    const directNames = [...pending].filter((name) => declaresProperty(validator, next, name));
     for (const name of directNames) pending.delete(name);
     // In conditional branches, a name may be placed more than once.
     const branchNames = [...pending].filter(
       (name) =>
-        hasAnySite(validator, next, name) &&
-        !unconditional.some((sibling) => hasSite(validator, sibling, name)),
+        declaresPropertyInAnyBranch(validator, next, name) &&
+        !unconditional.some((sibling) => declaresProperty(validator, sibling, name)),
     );
     const names = [...directNames, ...branchNames];
     if (names.length === 0) continue;
@@ -110,15 +117,15 @@ function placeInUnconditional(
 
 function placeInBranches(
   search: Search,
-  edits: Edits,
+  edits: SchemaEdits,
   location: string,
   pending: ReadonlySet<string>,
   isCopy: boolean,
 ): void {
   const { validator, defaults } = search;
-  for (const branch of branchesOf(validator, location).flat()) {
-    const names = [...pending].filter((name) => hasAnySite(validator, branch, name));
-    if (names.length === 0 || !isBranchOf(validator, branch, defaults)) continue;
+  for (const branch of listBranchGroups(validator, location).flat()) {
+    const names = [...pending].filter((name) => declaresPropertyInAnyBranch(validator, branch, name));
+    if (names.length === 0 || !isBranchCompatible(validator, branch, defaults)) continue;
     mergeEdits(edits, placeDefaults(search, branch, names, isCopy));
   }
 }
@@ -129,7 +136,7 @@ function placeInBranches(
  */
 function placeAlongside(
   search: Search,
-  edits: Edits,
+  edits: SchemaEdits,
   location: string,
   source: string,
   names: readonly string[],
@@ -137,7 +144,7 @@ function placeAlongside(
   const { validator, defaults, room } = search;
   const branchNames: string[] = [];
   for (const name of names) {
-    if (!hasSite(validator, source, name)) branchNames.push(name);
+    if (!declaresProperty(validator, source, name)) branchNames.push(name);
     else {
       ensureAdditions(edits, location).properties.set(name, defaults.get(name) as Value);
       edits.placed.add(name);
@@ -151,13 +158,13 @@ function placeAlongside(
   for (const name of copyEdits.placed) edits.placed.add(name);
 }
 
-function ensureAdditions(edits: Edits, location: string): Beside {
+function ensureAdditions(edits: SchemaEdits, location: string): SchemaAdditions {
   const additions = edits.beside.get(location) ?? { properties: new Map(), copies: [] };
   edits.beside.set(location, additions);
   return additions;
 }
 
-function mergeEdits(edits: Edits, otherEdits: Edits): void {
+function mergeEdits(edits: SchemaEdits, otherEdits: SchemaEdits): void {
   for (const [location, value] of otherEdits.inPlace) edits.inPlace.set(location, value);
   for (const [location, additions] of otherEdits.beside) edits.beside.set(location, additions);
   for (const name of otherEdits.placed) edits.placed.add(name);

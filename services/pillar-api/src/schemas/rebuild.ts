@@ -1,6 +1,11 @@
-import { entriesOf, objectOf as objectOfEntries, type Value, type ValueObject } from '@colonnade/value';
-import { childrenOf, fragmentOf, isObject, pointer } from './keywords.ts';
-import type { Beside, Edits } from './placing.ts';
+import {
+  toOrderedObject as objectOfEntries,
+  orderedEntries,
+  type Value,
+  type ValueObject,
+} from '@colonnade/value';
+import { isObject, iterateSubschemas, joinPointer, toUriFragment } from './keywords.ts';
+import type { SchemaAdditions, SchemaEdits } from './placing.ts';
 import type { SchemaIndex } from './schema-index.ts';
 
 /** The keywords that stay at the top level when a referenced root schema is wrapped in a new one. */
@@ -18,7 +23,7 @@ const TOP_LEVEL_KEYWORDS = new Set([
  * Returns a new schema with the edits applied and every reference still pointing to the same target. It accepts exactly
  * the same instances, since only defaults and copies of schemas that already apply are added.
  */
-export function rebuild(index: SchemaIndex, edits: Edits): Value {
+export function rebuildSchema(index: SchemaIndex, edits: SchemaEdits): Value {
   const moved = new Map<string, string>();
   findMoves(index, edits, '', '', moved);
   return build({ index, moved }, '', edits, false);
@@ -27,7 +32,7 @@ export function rebuild(index: SchemaIndex, edits: Edits): Value {
 /** Records the new location of each schema that moves. */
 function findMoves(
   index: SchemaIndex,
-  edits: Edits,
+  edits: SchemaEdits,
   from: string,
   to: string,
   moved: Map<string, string>,
@@ -37,22 +42,24 @@ function findMoves(
   const inner = isWrapped ? `${to}/allOf/0` : to;
   if (inner !== from) moved.set(from, inner);
   if (!isObject(schema)) return;
-  for (const { steps } of childrenOf(schema)) {
+  for (const { steps } of iterateSubschemas(schema)) {
     const [keyword = ''] = steps;
     const base = isWrapped && from === '' && TOP_LEVEL_KEYWORDS.has(keyword) ? to : inner;
-    findMoves(index, edits, pointer(from, ...steps), pointer(base, ...steps), moved);
+    findMoves(index, edits, joinPointer(from, ...steps), joinPointer(base, ...steps), moved);
   }
 }
 
 type BuildContext = { index: SchemaIndex; moved: ReadonlyMap<string, string> };
 
-function build(context: BuildContext, location: string, edits: Edits, isCopy: boolean): Value {
+function build(context: BuildContext, location: string, edits: SchemaEdits, isCopy: boolean): Value {
   const schema = context.index.at(location) as Value;
   const plain = isObject(schema) ? buildChildren(context, location, schema, edits, isCopy) : schema;
   const additions = edits.beside.get(location);
   const added = additions === undefined ? [] : buildAdditions(context, additions);
   const combined =
-    added.length === 0 ? plain : appendSchemas(context, location, plain, added, additions as Beside, isCopy);
+    added.length === 0
+      ? plain
+      : appendSchemas(context, location, plain, added, additions as SchemaAdditions, isCopy);
   const value = edits.inPlace.get(location);
   return value === undefined ? combined : withDefault(context.index, combined, value);
 }
@@ -61,20 +68,21 @@ function buildChildren(
   context: BuildContext,
   location: string,
   schema: ValueObject,
-  edits: Edits,
+  edits: SchemaEdits,
   isCopy: boolean,
 ): ValueObject {
   const copy = copySchema(schema);
-  for (const { steps } of childrenOf(schema)) {
+  for (const { steps } of iterateSubschemas(schema)) {
     const [keyword = '', key] = steps;
-    const child = build(context, pointer(location, ...steps), edits, isCopy);
+    const child = build(context, joinPointer(location, ...steps), edits, isCopy);
     if (key === undefined) copy[keyword] = child;
     else (copy[keyword] as ValueObject)[key] = child;
   }
   const target = context.index.refOf(location);
   const movedTarget = target === undefined ? undefined : context.moved.get(target);
   // An anchor moves with its schema, so a reference by name needs no update.
-  if (movedTarget !== undefined && /^#(\/|$)/u.test(String(schema.$ref))) copy.$ref = fragmentOf(movedTarget);
+  if (movedTarget !== undefined && /^#(\/|$)/u.test(String(schema.$ref)))
+    copy.$ref = toUriFragment(movedTarget);
   if (isCopy) delete copy.$anchor;
   return copy;
 }
@@ -90,10 +98,10 @@ function copySchema(schema: ValueObject): ValueObject {
 }
 
 function copyObject(fields: ValueObject): ValueObject {
-  return objectOfEntries(entriesOf(fields));
+  return objectOfEntries(orderedEntries(fields));
 }
 
-function buildAdditions(context: BuildContext, { properties, copies }: Beside): Value[] {
+function buildAdditions(context: BuildContext, { properties, copies }: SchemaAdditions): Value[] {
   const added: Value[] = copies.map(({ of, edits }) => buildCopy(context, of, edits));
   if (properties.size === 0) return added;
   const carriers = copyObject({});
@@ -102,7 +110,7 @@ function buildAdditions(context: BuildContext, { properties, copies }: Beside): 
 }
 
 /** Copies a schema without its definitions, because references still point to the originals. */
-function buildCopy(context: BuildContext, source: string, edits: Edits): Value {
+function buildCopy(context: BuildContext, source: string, edits: SchemaEdits): Value {
   const copy = build(context, source, edits, true);
   if (!isObject(copy)) return copy;
   for (const key of ['$schema', '$id', '$defs', 'definitions']) delete copy[key];
@@ -114,7 +122,7 @@ function appendSchemas(
   location: string,
   schema: Value,
   added: readonly Value[],
-  { copies }: Beside,
+  { copies }: SchemaAdditions,
   isCopy: boolean,
 ): Value {
   if (!isObject(schema)) return copyObject({ allOf: [schema, ...added] });

@@ -1,19 +1,19 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
-import { canonicalBytes, type Value, type ValueObject } from '@colonnade/value';
+import { toCanonicalBytes, type Value, type ValueObject } from '@colonnade/value';
 import {
-  childrenOf,
   DIALECTS,
-  type Dialect,
+  getOwn,
+  IN_PLACE_LIST_KEYWORDS,
+  IN_PLACE_MAP_KEYWORDS,
+  IN_PLACE_SINGLE_KEYWORDS,
   isObject,
-  own,
-  pointer,
-  SAME_LISTS,
-  SAME_MAPS,
-  SAME_SINGLES,
+  iterateSubschemas,
+  joinPointer,
+  type SchemaDialect,
 } from './keywords.ts';
 
 export type SchemaIndex = {
-  dialect: Dialect;
+  dialect: SchemaDialect;
   at(location: string): Value | undefined;
   locations: readonly string[];
   /** Returns the target of the `$ref` at this location, or undefined if there is none. */
@@ -46,13 +46,14 @@ const DRAFT_07_REF_SIBLINGS = new Set([
  * @throws ColonnadeError `unprocessable`, with the location of the problem
  */
 export function indexSchema(schema: Value): SchemaIndex {
-  const bytes = canonicalBytes(schema).length;
-  if (bytes > LIMITS.schemaBytes) throw refuse('', `it has ${bytes} bytes, more than ${LIMITS.schemaBytes}`);
+  const bytes = toCanonicalBytes(schema).length;
+  if (bytes > LIMITS.schemaBytes)
+    throw invalidSchemaError('', `it has ${bytes} bytes, more than ${LIMITS.schemaBytes}`);
   const dialect = detectDialect(schema);
   const { places, anchors } = walk(schema, dialect);
   const refs = new Map<string, string>();
   for (const [location, subschema] of places) {
-    const ref = isObject(subschema) ? own(subschema, '$ref') : undefined;
+    const ref = isObject(subschema) ? getOwn(subschema, '$ref') : undefined;
     if (ref !== undefined) refs.set(location, resolveRef(ref, location, places, anchors));
   }
   const targets = new Set(refs.values());
@@ -67,26 +68,28 @@ export function indexSchema(schema: Value): SchemaIndex {
   return index;
 }
 
-function detectDialect(schema: Value): Dialect {
-  const uri = isObject(schema) ? own(schema, '$schema') : undefined;
+function detectDialect(schema: Value): SchemaDialect {
+  const uri = isObject(schema) ? getOwn(schema, '$schema') : undefined;
   if (uri === undefined) return '2020-12';
   const dialect = typeof uri === 'string' ? DIALECTS.get(uri.replace(/#$/u, '')) : undefined;
   if (dialect !== undefined) return dialect;
-  throw refuse('/$schema', 'must name JSON Schema draft 2020-12 or draft-07');
+  throw invalidSchemaError('/$schema', 'must name JSON Schema draft 2020-12 or draft-07');
 }
 
 type WalkResult = { places: Map<string, Value>; anchors: Map<string, string> };
 
-function walk(root: Value, dialect: Dialect): WalkResult {
+function walk(root: Value, dialect: SchemaDialect): WalkResult {
   const result: WalkResult = { places: new Map(), anchors: new Map() };
   const visit = (schema: Value, location: string, depth: number): void => {
-    if (depth > MAX_DEPTH) throw refuse(location, `schemas are nested more than ${MAX_DEPTH} levels deep`);
-    if (result.places.size >= MAX_SCHEMAS) throw refuse('', `more than ${MAX_SCHEMAS} schemas`);
+    if (depth > MAX_DEPTH)
+      throw invalidSchemaError(location, `schemas are nested more than ${MAX_DEPTH} levels deep`);
+    if (result.places.size >= MAX_SCHEMAS) throw invalidSchemaError('', `more than ${MAX_SCHEMAS} schemas`);
     result.places.set(location, schema);
     if (typeof schema === 'boolean') return;
-    if (!isObject(schema)) throw refuse(location, 'must be an object, true or false');
+    if (!isObject(schema)) throw invalidSchemaError(location, 'must be an object, true or false');
     checkKeywords(schema, location, dialect, result.anchors);
-    for (const child of childrenOf(schema)) visit(child.schema, pointer(location, ...child.steps), depth + 1);
+    for (const child of iterateSubschemas(schema))
+      visit(child.schema, joinPointer(location, ...child.steps), depth + 1);
   };
   visit(root, '', 0);
   return result;
@@ -95,23 +98,33 @@ function walk(root: Value, dialect: Dialect): WalkResult {
 function checkKeywords(
   schema: ValueObject,
   location: string,
-  dialect: Dialect,
+  dialect: SchemaDialect,
   anchors: Map<string, string>,
 ): void {
   const unsupported = UNSUPPORTED_KEYWORDS.find((keyword) => Object.hasOwn(schema, keyword));
-  if (unsupported !== undefined) throw refuse(pointer(location, unsupported), 'is not supported');
+  if (unsupported !== undefined)
+    throw invalidSchemaError(joinPointer(location, unsupported), 'is not supported');
   for (const keyword of location === '' ? [] : ['$id', '$schema']) {
     if (Object.hasOwn(schema, keyword))
-      throw refuse(pointer(location, keyword), 'is allowed only at the top level of the schema');
+      throw invalidSchemaError(
+        joinPointer(location, keyword),
+        'is allowed only at the top level of the schema',
+      );
   }
   const sibling = Object.keys(schema).find((key) => !DRAFT_07_REF_SIBLINGS.has(key));
   if (dialect === '07' && Object.hasOwn(schema, '$ref') && sibling !== undefined) {
-    throw refuse(pointer(location, sibling), 'draft-07 ignores keywords next to $ref: put both into allOf');
+    throw invalidSchemaError(
+      joinPointer(location, sibling),
+      'draft-07 ignores keywords next to $ref: put both into allOf',
+    );
   }
-  const anchor = own(schema, '$anchor');
+  const anchor = getOwn(schema, '$anchor');
   if (anchor === undefined) return;
   if (typeof anchor !== 'string' || dialect === '07' || anchors.has(anchor)) {
-    throw refuse(pointer(location, '$anchor'), 'must be a unique string, and needs draft 2020-12');
+    throw invalidSchemaError(
+      joinPointer(location, '$anchor'),
+      'must be a unique string, and needs draft 2020-12',
+    );
   }
   anchors.set(anchor, location);
 }
@@ -122,7 +135,7 @@ function resolveRef(
   subschemas: ReadonlyMap<string, Value>,
   anchors: ReadonlyMap<string, string>,
 ): string {
-  const toError = (reason: string) => refuse(pointer(location, '$ref'), reason);
+  const toError = (reason: string) => invalidSchemaError(joinPointer(location, '$ref'), reason);
   if (typeof ref !== 'string' || !ref.startsWith('#')) {
     throw toError('must begin with "#": a reference can only point into the schema itself');
   }
@@ -143,19 +156,23 @@ function decodeFragment(text: string): string | undefined {
 }
 
 /** Returns the schemas that apply to the same instance as the one at this location. */
-export function sameInstance(index: SchemaIndex, location: string): string[] {
+export function listInPlaceSchemas(index: SchemaIndex, location: string): string[] {
   const schema = index.at(location);
   if (!isObject(schema)) return [];
   const ref = index.refOf(location);
   const next = ref === undefined ? [] : [ref];
-  for (const { steps } of childrenOf(schema)) {
+  for (const { steps } of iterateSubschemas(schema)) {
     const [keyword = ''] = steps;
-    if (IN_PLACE_KEYWORDS.has(keyword)) next.push(pointer(location, ...steps));
+    if (IN_PLACE_KEYWORDS.has(keyword)) next.push(joinPointer(location, ...steps));
   }
   return next;
 }
 
-const IN_PLACE_KEYWORDS = new Set<string>([...SAME_LISTS, ...SAME_SINGLES, ...SAME_MAPS]);
+const IN_PLACE_KEYWORDS = new Set<string>([
+  ...IN_PLACE_LIST_KEYWORDS,
+  ...IN_PLACE_SINGLE_KEYWORDS,
+  ...IN_PLACE_MAP_KEYWORDS,
+]);
 
 /** Rejects a schema that refers back to itself on the same instance, because validation would never finish. */
 function assertNoRefLoop(index: SchemaIndex): void {
@@ -165,10 +182,13 @@ function assertNoRefLoop(index: SchemaIndex): void {
     const stack: { location: string; next: string[] }[] = [];
     const enter = (location: string): void => {
       if (path.has(location))
-        throw refuse(location, 'refers back to itself on the same instance, so validation would never end');
+        throw invalidSchemaError(
+          location,
+          'refers back to itself on the same instance, so validation would never end',
+        );
       if (done.has(location)) return;
       path.add(location);
-      stack.push({ location, next: sameInstance(index, location) });
+      stack.push({ location, next: listInPlaceSchemas(index, location) });
     };
     enter(start);
     for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
@@ -188,7 +208,7 @@ function assertNoRefLoop(index: SchemaIndex): void {
 const MAX_LOCATION_CHARS = 200;
 
 /** Builds the error for a problem at a location in a schema. */
-export function refuse(location: string, reason: string): ColonnadeError {
+export function invalidSchemaError(location: string, reason: string): ColonnadeError {
   const prefix = location === '' ? 'schema' : `schema at ${location.slice(0, MAX_LOCATION_CHARS)}`;
   return new ColonnadeError('unprocessable', `${prefix}: ${reason}`, { field: 'schema' });
 }

@@ -1,24 +1,24 @@
 import { Worker } from 'node:worker_threads';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
-import type { Cases } from './new-faults.ts';
-import { createPatternNote, type PatternNote, readPatternNote } from './pattern-watch.ts';
-import type { Fault } from './validator.ts';
-import type { LeftOut } from './with-defaults.ts';
+import type { ValidationCases } from './new-faults.ts';
+import { createPatternBuffer, type PatternBuffer, readRunningPattern } from './pattern-watch.ts';
+import type { SchemaViolation } from './validator.ts';
+import type { SkippedDefault } from './with-defaults.ts';
 
 /** A request to the thread in `worker.ts`. Values are passed as JSON text. */
 export type SchemaJob =
   | { kind: 'check'; schema: string }
   | { kind: 'faults'; schema: string; instance: string }
   | { kind: 'batch'; jobs: readonly SchemaJob[] }
-  | ({ kind: 'cases' } & Cases)
+  | ({ kind: 'cases' } & ValidationCases)
   | { kind: 'put'; schema: string; saved: [string, string][] };
-export type SchemaAnswer =
-  | { faults: readonly Fault[] }
-  | { answers: readonly SchemaAnswer[] }
-  | { cases: readonly (readonly Fault[])[] }
-  | { schema: string; applied: string[]; leftOut: LeftOut[] };
+export type SchemaResult =
+  | { faults: readonly SchemaViolation[] }
+  | { answers: readonly SchemaResult[] }
+  | { cases: readonly (readonly SchemaViolation[])[] }
+  | { schema: string; applied: string[]; leftOut: SkippedDefault[] };
 export type SchemaReply =
-  | { ok: true; answer: SchemaAnswer }
+  | { ok: true; answer: SchemaResult }
   | { ok: false; code: ErrorCode; message: string; field: string | undefined };
 
 export type SchemaThread = {
@@ -28,7 +28,7 @@ export type SchemaThread = {
    * @throws SchemaLimitError if the schema exceeded the time or memory limit, so the thread must be ended
    * @throws ColonnadeError `unavailable` if the thread fails to start
    */
-  ask(job: SchemaJob): Promise<SchemaAnswer>;
+  ask(job: SchemaJob): Promise<SchemaResult>;
   end(): Promise<unknown>;
 };
 
@@ -46,7 +46,7 @@ const MAX_TIMEOUT_FACTOR = 4;
 
 /** @param limitMs the time limit for one job */
 export function startSchemaThread(limitMs: number): SchemaThread {
-  const patternBuffer = createPatternNote();
+  const patternBuffer = createPatternBuffer();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
     workerData: patternBuffer,
     resourceLimits: { maxOldGenerationSizeMb: MEMORY_MB },
@@ -72,9 +72,9 @@ function runJob(
   worker: Worker,
   job: SchemaJob,
   limitMs: number,
-  patternBuffer: PatternNote,
-): Promise<SchemaAnswer> {
-  const done = Promise.withResolvers<SchemaAnswer>();
+  patternBuffer: PatternBuffer,
+): Promise<SchemaResult> {
+  const done = Promise.withResolvers<SchemaResult>();
   const fail = (reason: string) =>
     done.reject(new SchemaLimitError('unprocessable', `schema: ${reason}`, { field: 'schema' }));
   const onMessage = (reply: SchemaReply) => {
@@ -84,7 +84,7 @@ function runJob(
   };
   const onExit = () => fail('it needs more memory than is allowed');
   const onTimeout = () => {
-    const pattern = readPatternNote(patternBuffer);
+    const pattern = readRunningPattern(patternBuffer);
     const subject = pattern === undefined ? 'it' : `the pattern ${JSON.stringify(pattern)}`;
     fail(`${subject} takes longer to check than the limit of ${limitMs} ms`);
   };

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromPlain } from '@colonnade/value';
-import { createSchemas } from './schemas.ts';
+import { createSchemaEngine } from './schemas.ts';
 
 const slow = { type: 'string', pattern: '^(a+)+$' };
 const long = `${'a'.repeat(60)}!`;
 const timeoutError = { code: 'unprocessable', message: /the pattern "\^\(a\+\)\+\$" takes longer/u };
 
 test('aborts a pattern that would run forever, and still answers later requests', async () => {
-  await using schemas = createSchemas({ waitLimitMs: 60_000 });
+  await using schemas = createSchemaEngine({ waitLimitMs: 60_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const stuck = schemas.faultsOf('one', schema, fromPlain({ x: long }));
   const queued = schemas.faultsOf('one', schema, fromPlain({ x: 'aa' }));
@@ -22,7 +22,7 @@ test('aborts a pattern that would run forever, and still answers later requests'
 });
 
 test('keeps rejecting a request that timed out, but accepts others for the same schema', async () => {
-  await using schemas = createSchemas({ waitLimitMs: 15_000 });
+  await using schemas = createSchemaEngine({ waitLimitMs: 15_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const putDefault = (value: string) => schemas.putDefaults('one', schema, new Map([['x', value]]));
   const first = putDefault(long);
@@ -38,7 +38,7 @@ test('keeps rejecting a request that timed out, but accepts others for the same 
 });
 
 test('callers take turns, so a slow caller delays another by only one turn', async () => {
-  await using schemas = createSchemas({ waitLimitMs: 60_000 });
+  await using schemas = createSchemaEngine({ waitLimitMs: 60_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const order: string[] = [];
   const bad = Array.from({ length: 4 }, (_, n) =>
@@ -52,7 +52,7 @@ test('callers take turns, so a slow caller delays another by only one turn', asy
 });
 
 test('rejects requests immediately when the queue is full, with a lower limit per caller', async () => {
-  await using schemas = createSchemas({ waitLimitMs: 60_000 });
+  await using schemas = createSchemaEngine({ waitLimitMs: 60_000 });
   const schema = fromPlain({ pattern: '^(a+)+$' });
   const first = assert.rejects(schemas.faultsOf('one', schema, long), { code: 'unprocessable' });
   const rest = Array.from({ length: 64 }, (_, n) => schemas.check(`caller ${n >> 4}`, true));
@@ -71,14 +71,14 @@ test('rejects requests immediately when the queue is full, with a lower limit pe
 });
 
 test('tells a caller that has waited too long to try again', async () => {
-  await using schemas = createSchemas({ timeLimitMs: 2000, waitLimitMs: 200 });
+  await using schemas = createSchemaEngine({ timeLimitMs: 2000, waitLimitMs: 200 });
   const stuck = assert.rejects(schemas.faultsOf('one', fromPlain(slow), long), timeoutError);
   await assert.rejects(schemas.check('two', true), { code: 'overloaded', message: /within 200 ms/u });
   await stuck;
 });
 
 test('in a batch, each value gets its own result, and only an endless one fails', async () => {
-  await using schemas = createSchemas({ batchSize: 8, waitLimitMs: 60_000 });
+  await using schemas = createSchemaEngine({ batchSize: 8, waitLimitMs: 60_000 });
   const check = (...texts: string[]) =>
     Promise.all(
       texts.map((text) =>

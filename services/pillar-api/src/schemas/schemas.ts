@@ -1,26 +1,26 @@
 import { createHash } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts';
-import { orderedText, parseValue, type Value } from '@colonnade/value';
+import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
 import { createFairQueue } from './fair-queue.ts';
-import type { Defaults } from './fitting.ts';
-import type { Cases } from './new-faults.ts';
+import type { TemplateDefaults } from './fitting.ts';
+import type { ValidationCases } from './new-faults.ts';
 import {
-  type SchemaAnswer,
   type SchemaJob,
   SchemaLimitError,
   SchemaRefusal,
+  type SchemaResult,
   type SchemaThread,
   startSchemaThread,
 } from './schema-thread.ts';
-import type { Fault } from './validator.ts';
-import type { LeftOut } from './with-defaults.ts';
+import type { SchemaViolation } from './validator.ts';
+import type { SkippedDefault } from './with-defaults.ts';
 
 /**
  * Runs users' JSON Schemas in a thread with time and memory limits, since a pattern or schema may never finish.
  * `caller` is the caller's rate-limit key. Callers take turns, so a busy or slow one delays each of the others by only
  * one turn.
  */
-export type Schemas = AsyncDisposable & {
+export type SchemaEngine = AsyncDisposable & {
   /**
    * @throws ColonnadeError `unprocessable` (invalid schema, unknown draft, too large or too slow) | `overloaded` |
    * `unavailable`
@@ -30,12 +30,12 @@ export type Schemas = AsyncDisposable & {
    * Returns an instance's violations, or none if it is valid.
    * @throws ColonnadeError as for `check`
    */
-  faultsOf(caller: string, schema: Value, instance: Value): Promise<readonly Fault[]>;
+  faultsOf(caller: string, schema: Value, instance: Value): Promise<readonly SchemaViolation[]>;
   /**
-   * Runs `findNewFaults` on each case. With no cases, it only checks the schema.
+   * Runs `findNewViolations` on each case. With no cases, it only checks the schema.
    * @throws ColonnadeError as for `check`
    */
-  newFaultsOf(caller: string, cases: Cases): Promise<readonly (readonly Fault[])[]>;
+  newFaultsOf(caller: string, cases: ValidationCases): Promise<readonly (readonly SchemaViolation[])[]>;
   /**
    * See `putDefaults`.
    * @throws ColonnadeError as for `check`
@@ -43,8 +43,8 @@ export type Schemas = AsyncDisposable & {
   putDefaults(
     caller: string,
     schema: Value,
-    saved: Defaults,
-  ): Promise<{ schema: Value; applied: string[]; leftOut: LeftOut[] }>;
+    saved: TemplateDefaults,
+  ): Promise<{ schema: Value; applied: string[]; leftOut: SkippedDefault[] }>;
 };
 
 export type SchemaLimits = {
@@ -75,11 +75,11 @@ type QueuedJob = {
   caller: string;
   isLate?: true;
   job: SchemaJob;
-  done: PromiseWithResolvers<SchemaAnswer>;
+  done: PromiseWithResolvers<SchemaResult>;
   timer: NodeJS.Timeout;
 };
 
-export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
+export function createSchemaEngine(options: Partial<SchemaLimits> = {}): SchemaEngine {
   const { timeLimitMs, waitLimitMs, maxWaiting, maxWaitingOfOne, batchSize } = {
     ...DEFAULT_LIMITS,
     ...options,
@@ -90,7 +90,7 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
   let isBusy = false;
   let turnsWithoutBatches = 0;
 
-  const execute = async (job: SchemaJob): Promise<SchemaAnswer> => {
+  const execute = async (job: SchemaJob): Promise<SchemaResult> => {
     limitFailures.refuse(job);
     thread ??= startSchemaThread(timeLimitMs);
     try {
@@ -134,12 +134,12 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
     isBusy = false;
     void processNext();
   };
-  const run = async (caller: string, job: SchemaJob): Promise<SchemaAnswer> => {
+  const run = async (caller: string, job: SchemaJob): Promise<SchemaResult> => {
     limitFailures.refuse(job);
     if (queue.length >= maxWaiting) throw overloadedError('too many schemas are waiting to be checked');
     if (queue.lengthOf(caller) >= maxWaitingOfOne)
       throw overloadedError('too many of your schemas are waiting to be checked');
-    const done = Promise.withResolvers<SchemaAnswer>();
+    const done = Promise.withResolvers<SchemaResult>();
     const timer = setTimeout(() => {
       queuedJob.isLate = true;
       queue.remove(caller, queuedJob);
@@ -153,23 +153,23 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
   return { ...createMethods(run), [Symbol.asyncDispose]: async () => void (await thread?.end()) };
 }
 
-function createMethods(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer>) {
+function createMethods(run: (caller: string, job: SchemaJob) => Promise<SchemaResult>) {
   return {
     async check(caller: string, schema: Value) {
-      await run(caller, { kind: 'check', schema: orderedText(schema) });
+      await run(caller, { kind: 'check', schema: stringifyOrdered(schema) });
     },
     async faultsOf(caller: string, schema: Value, instance: Value) {
-      const job = { schema: orderedText(schema), instance: orderedText(instance) };
+      const job = { schema: stringifyOrdered(schema), instance: stringifyOrdered(instance) };
       const result = await run(caller, { kind: 'faults', ...job });
       return 'faults' in result ? result.faults : [];
     },
-    async newFaultsOf(caller: string, cases: Cases) {
+    async newFaultsOf(caller: string, cases: ValidationCases) {
       const result = await run(caller, { kind: 'cases', ...cases });
       return 'cases' in result ? result.cases : [];
     },
-    async putDefaults(caller: string, schema: Value, saved: Defaults) {
-      const texts = [...saved].map(([name, value]): [string, string] => [name, orderedText(value)]);
-      const result = await run(caller, { kind: 'put', schema: orderedText(schema), saved: texts });
+    async putDefaults(caller: string, schema: Value, saved: TemplateDefaults) {
+      const texts = [...saved].map(([name, value]): [string, string] => [name, stringifyOrdered(value)]);
+      const result = await run(caller, { kind: 'put', schema: stringifyOrdered(schema), saved: texts });
       if (!('schema' in result)) throw new ColonnadeError('internal', 'the schema thread returned no schema');
       return { ...result, schema: parseValue(result.schema, { maxDepth: 512 }) };
     },

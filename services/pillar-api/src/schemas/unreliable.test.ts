@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseValue } from '@colonnade/value';
-import { createSchemas } from './schemas.ts';
+import { createSchemaEngine } from './schemas.ts';
 
 test('rejects saving a schema that the validator gets wrong, but still runs one that is already stored', async () => {
-  await using schemas = createSchemas({ timeLimitMs: 60_000 });
+  await using schemas = createSchemaEngine({ timeLimitMs: 60_000 });
   for (const [text, message] of [
     ['{"if":{"properties":{"a":true}},"unevaluatedProperties":false}', /\/unevaluatedProperties: .*"if"/u],
     [

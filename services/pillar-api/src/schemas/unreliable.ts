@@ -1,6 +1,6 @@
 import type { ValueObject } from '@colonnade/value';
-import { isObject, pointer } from './keywords.ts';
-import { refuse, type SchemaIndex, sameInstance } from './schema-index.ts';
+import { isObject, joinPointer } from './keywords.ts';
+import { invalidSchemaError, listInPlaceSchemas, type SchemaIndex } from './schema-index.ts';
 
 /** Combinations in which ajv gets "evaluated" wrong, as the official JSON Schema test suite shows. */
 const UNRELIABLE_COMBINATIONS: Readonly<
@@ -22,12 +22,15 @@ const UNRELIABLE_COMBINATIONS: Readonly<
  * Rejects a new schema that the validator would get wrong. Schemas that are already stored are exempt.
  * @throws ColonnadeError `unprocessable`, naming the keyword
  */
-export function refuseUnreliable(index: SchemaIndex): void {
+export function rejectIfUnreliable(index: SchemaIndex): void {
   for (const location of index.locations) {
     const schema = index.at(location);
     if (!isObject(schema)) continue;
     if (isObject(schema.properties) && Object.hasOwn(schema.properties, '__proto__'))
-      throw refuse(pointer(location, 'properties', '__proto__'), 'a property of this name cannot be checked');
+      throw invalidSchemaError(
+        joinPointer(location, 'properties', '__proto__'),
+        'a property of this name cannot be checked',
+      );
     for (const [keyword, { beside, instead, isIn }] of Object.entries(UNRELIABLE_COMBINATIONS)) {
       if (
         index.dialect === '07' ||
@@ -35,7 +38,10 @@ export function refuseUnreliable(index: SchemaIndex): void {
         !collectInPlaceSchemas(index, location).some(isIn)
       )
         continue;
-      throw refuse(pointer(location, keyword), `is not supported together with ${beside}; use ${instead}`);
+      throw invalidSchemaError(
+        joinPointer(location, keyword),
+        `is not supported together with ${beside}; use ${instead}`,
+      );
     }
   }
 }
@@ -43,6 +49,7 @@ export function refuseUnreliable(index: SchemaIndex): void {
 /** Returns a schema together with all the subschemas that it applies to the same value. */
 function collectInPlaceSchemas(index: SchemaIndex, start: string): ValueObject[] {
   const locations = new Set([start]);
-  for (const location of locations) for (const next of sameInstance(index, location)) locations.add(next);
+  for (const location of locations)
+    for (const next of listInPlaceSchemas(index, location)) locations.add(next);
   return [...locations].map((location) => index.at(location)).filter(isObject);
 }

@@ -1,27 +1,33 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import { canonicalText, type Value } from '@colonnade/value';
+import { stringifyCanonical, type Value } from '@colonnade/value';
 import { Ajv, type ErrorObject, type KeywordDefinition, type Options, type ValidateFunction } from 'ajv';
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import { describeError } from './describe-error.ts';
-import { type Dialect, fragmentOf, isObject, SECRET_KEYWORD, SECRET_STAND_IN } from './keywords.ts';
-import { type PatternNote, watchPatterns } from './pattern-watch.ts';
+import { describeAjvError } from './describe-error.ts';
+import {
+  isObject,
+  type SchemaDialect,
+  SECRET_KEYWORD,
+  SECRET_PLACEHOLDER,
+  toUriFragment,
+} from './keywords.ts';
+import { type PatternBuffer, watchPatterns } from './pattern-watch.ts';
 import { indexSchema, type SchemaIndex } from './schema-index.ts';
 
 /**
  * Validates instances against one schema. Use it only in a thread that can be terminated, because users supply the
  * patterns.
  */
-export type Validator = {
+export type SchemaValidator = {
   index: SchemaIndex;
   /** Whether a value fits the schema at this location. */
   fits(location: string, value: Value): boolean;
   /** Returns an instance's first few violations. They name paths and keywords, but never quote a value. */
-  faultsOf(instance: Value): readonly Fault[];
+  faultsOf(instance: Value): readonly SchemaViolation[];
   /** Returns ajv's raw errors for parsed JSON. */
   errorsOf(data: unknown): readonly ErrorObject[];
 };
 
-export type Fault = { path: string; message: string };
+export type SchemaViolation = { path: string; message: string };
 
 const MAX_VIOLATIONS = 10;
 const DOCUMENT_ID = 'colonnade:template';
@@ -46,10 +52,10 @@ const NO_SECRET: KeywordDefinition = {
   schemaType: 'boolean',
   errors: false,
   error: { message: 'must not be a secret, a generated value or bytes' },
-  validate: (isAllowed: boolean, text: string) => isAllowed || !text.startsWith(SECRET_STAND_IN),
+  validate: (isAllowed: boolean, text: string) => isAllowed || !text.startsWith(SECRET_PLACEHOLDER),
 };
 
-const META_VALIDATORS: Readonly<Record<Dialect, Ajv | Ajv2020>> = {
+const META_VALIDATORS: Readonly<Record<SchemaDialect, Ajv | Ajv2020>> = {
   '2020-12': new Ajv2020(OPTIONS),
   '07': new Ajv(OPTIONS),
 };
@@ -59,7 +65,7 @@ const META_VALIDATORS: Readonly<Record<Dialect, Ajv | Ajv2020>> = {
  * @param patternBuffer records which pattern is running
  * @throws ColonnadeError `unprocessable`, with the location of the problem
  */
-export function openSchema(schema: Value, patternBuffer?: PatternNote): Validator {
+export function compileSchema(schema: Value, patternBuffer?: PatternBuffer): SchemaValidator {
   const index = indexSchema(schema);
   const document = toDocument(schema);
   const patterns = patternBuffer === undefined ? {} : { code: { regExp: watchPatterns(patternBuffer) } };
@@ -68,7 +74,7 @@ export function openSchema(schema: Value, patternBuffer?: PatternNote): Validato
   const compiled = new Map<string, (data: unknown) => boolean>();
   const compile = (location: string) => {
     const validateAt =
-      compiled.get(location) ?? ajv.compile<unknown>({ $ref: DOCUMENT_ID + fragmentOf(location) });
+      compiled.get(location) ?? ajv.compile<unknown>({ $ref: DOCUMENT_ID + toUriFragment(location) });
     compiled.set(location, validateAt);
     return validateAt;
   };
@@ -94,12 +100,12 @@ export function openSchema(schema: Value, patternBuffer?: PatternNote): Validato
     faultsOf(instance) {
       return listRawErrors(toInstance(instance))
         .slice(0, MAX_VIOLATIONS)
-        .map((error) => ({ path: error.instancePath, message: describeError(error) }));
+        .map((error) => ({ path: error.instancePath, message: describeAjvError(error) }));
     },
   };
 }
 
-function createAjv(dialect: Dialect, overrides: Pick<Options, 'allErrors' | 'code'>): Ajv | Ajv2020 {
+function createAjv(dialect: SchemaDialect, overrides: Pick<Options, 'allErrors' | 'code'>): Ajv | Ajv2020 {
   const options = {
     ...OPTIONS,
     meta: false,
@@ -111,14 +117,14 @@ function createAjv(dialect: Dialect, overrides: Pick<Options, 'allErrors' | 'cod
   return dialect === '07' ? new Ajv(options) : new Ajv2020(options);
 }
 
-function checkMeta(dialect: Dialect, document: object | boolean): void {
+function checkMeta(dialect: SchemaDialect, document: object | boolean): void {
   const meta = META_VALIDATORS[dialect];
   if (meta.validateSchema(document) === true) return;
   const [error] = meta.errors ?? [];
   const location = error?.instancePath ? ` at ${error.instancePath.slice(0, 200)}` : '';
   throw new ColonnadeError(
     'unprocessable',
-    `schema${location}: ${error ? describeError(error) : 'is not a JSON Schema'}`,
+    `schema${location}: ${error ? describeAjvError(error) : 'is not a JSON Schema'}`,
     {
       field: 'schema',
     },
@@ -141,5 +147,5 @@ function toDocument(schema: Value): object | boolean {
  * requires, and integers beyond 2^53 are compared as the nearest double. `toPlain` would turn those into strings.
  */
 function toInstance(value: Value): unknown {
-  return JSON.parse(canonicalText(value)) as unknown;
+  return JSON.parse(stringifyCanonical(value)) as unknown;
 }

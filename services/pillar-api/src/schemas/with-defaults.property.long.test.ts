@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { fromPlain, toPlain, type Value } from '@colonnade/value';
 import { fc } from '../../../../test/support/property.ts';
-import { hasAnySite } from './fitting.ts';
+import { declaresPropertyInAnyBranch } from './fitting.ts';
 import { indexSchema } from './schema-index.ts';
-import { openSchema, type Validator } from './validator.ts';
-import { putDefaults } from './with-defaults.ts';
+import { compileSchema, type SchemaValidator } from './validator.ts';
+import { applyDefaults } from './with-defaults.ts';
 
 const NAMES = ['a', 'b', 'c', 'kind'] as const;
 const DEFS = ['one', 'two'] as const;
@@ -106,16 +106,16 @@ const defaultsArbitrary = fc
   .dictionary(fc.constantFrom(...NAMES, 'other'), scalar, { minKeys: 1, maxKeys: 4, noNullPrototype: true })
   .map((plain) => new Map(Object.entries(plain).map(([name, value]) => [name, fromPlain(value)])));
 
-function tryCompile(schema: Plain): Validator | undefined {
+function tryCompile(schema: Plain): SchemaValidator | undefined {
   try {
-    return openSchema(fromPlain(schema));
+    return compileSchema(fromPlain(schema));
   } catch {
     return undefined;
   }
 }
 
 /** Digests a location, following references a few levels deep. Equivalent locations have the same digest. */
-function createUnfold(index: Validator['index']) {
+function createUnfold(index: SchemaValidator['index']) {
   const digests = new Map<string, string>();
   const unfold = (location: string, levels: number): string => {
     const key = `${levels} ${location}`;
@@ -150,12 +150,12 @@ test('the result accepts exactly the same instances as the original schema', () 
         const before = tryCompile(sample.schema);
         fc.pre(before !== undefined);
         runCount += 1;
-        const { schema, applied, leftOut } = putDefaults(before, saved);
-        const after = openSchema(schema);
+        const { schema, applied, leftOut } = applyDefaults(before, saved);
+        const after = compileSchema(schema);
         assert.deepEqual([...applied, ...leftOut.map(({ name }) => name)].sort(), [...saved.keys()].sort());
         for (const value of instances)
           assert.equal(after.fits('', value), before.fits('', value), JSON.stringify(toPlain(value)));
-        for (const name of applied) assert.ok(hasAnySite(after, '', name));
+        for (const name of applied) assert.ok(declaresPropertyInAnyBranch(after, '', name));
       },
     ),
     { numRuns: 100 },
@@ -169,9 +169,9 @@ test('referenced schemas look the same to their other users, and the input is no
       const before = tryCompile(plain);
       fc.pre(before !== undefined);
       const text = JSON.stringify(toPlain(before.index.at('') ?? null));
-      const after = indexSchema(putDefaults(before, saved).schema);
+      const after = indexSchema(applyDefaults(before, saved).schema);
       assert.equal(JSON.stringify(toPlain(before.index.at('') ?? null)), text);
-      const digestTargets = (index: Validator['index']) => {
+      const digestTargets = (index: SchemaValidator['index']) => {
         const unfold = createUnfold(index);
         const refTargets = index.locations.flatMap((location) => index.refOf(location) ?? []);
         return refTargets.map((target) => unfold(target, 3));

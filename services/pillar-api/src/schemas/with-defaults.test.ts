@@ -2,21 +2,21 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { fromPlain, parseValue, toPlain } from '@colonnade/value';
-import { openSchema } from './validator.ts';
-import { putDefaults } from './with-defaults.ts';
+import { compileSchema } from './validator.ts';
+import { applyDefaults } from './with-defaults.ts';
 
 const DRAFT_07 = 'http://json-schema.org/draft-07/schema#';
 
 function put(schema: unknown, defaults: Record<string, unknown>) {
   const saved = new Map(Object.entries(defaults).map(([name, value]) => [name, fromPlain(value)]));
-  const result = putDefaults(openSchema(fromPlain(schema)), saved);
-  openSchema(result.schema);
+  const result = applyDefaults(compileSchema(fromPlain(schema)), saved);
+  compileSchema(result.schema);
   return { ...result, schema: toPlain(result.schema) };
 }
 
 function getRefusalMessage(schema: unknown): string {
   try {
-    openSchema(fromPlain(schema));
+    compileSchema(fromPlain(schema));
   } catch (error) {
     assert.ok(error instanceof ColonnadeError && error.code === 'unprocessable', String(error));
     return error.message;
@@ -51,7 +51,7 @@ describe('with-defaults', () => {
       ['a', parseValue('1.0')],
       ['b', parseValue('9007199254740993')],
     ]);
-    const { schema } = putDefaults(openSchema(parseValue(text)), saved);
+    const { schema } = applyDefaults(compileSchema(parseValue(text)), saved);
     const expected =
       '{"properties":{"a":{"default":1.0,"maximum":1.5},"b":{"default":9007199254740993,"multipleOf":1.0}}}';
     assert.deepEqual(schema, parseValue(expected));
@@ -263,12 +263,12 @@ describe('a template schema', () => {
   });
 
   test("reports an instance's violations without quoting its values", () => {
-    const { faultsOf } = openSchema(fromPlain({ properties: { port, s: { const: 1 } }, required: ['z'] }));
+    const { faultsOf } = compileSchema(fromPlain({ properties: { port, s: { const: 1 } }, required: ['z'] }));
     const violations = faultsOf(fromPlain({ port: 0, s: 'hidden' }));
     assert.deepEqual(violations.map(({ path }) => path).sort(), ['', '/port', '/s']);
     assert.ok(!JSON.stringify(violations).includes('hidden'));
     assert.deepEqual(faultsOf(fromPlain({ z: 1, constructor: 1 })), []);
-    const strange = openSchema(fromPlain({ required: ['constructor'] }));
+    const strange = compileSchema(fromPlain({ required: ['constructor'] }));
     assert.equal(strange.faultsOf(fromPlain({})).length, 1, 'what a prototype has is no property');
   });
 });

@@ -1,12 +1,12 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { toColonnadeError } from '@colonnade/contracts/basics';
-import { orderedText, parseValue, type Value } from '@colonnade/value';
-import { type Cases, findNewFaults } from './new-faults.ts';
-import type { PatternNote } from './pattern-watch.ts';
-import type { SchemaAnswer, SchemaJob, SchemaReply } from './schema-thread.ts';
-import { refuseUnreliable } from './unreliable.ts';
-import { openSchema, type Validator } from './validator.ts';
-import { putDefaults } from './with-defaults.ts';
+import { parseValue, stringifyOrdered, type Value } from '@colonnade/value';
+import { findNewViolations, type ValidationCases } from './new-faults.ts';
+import type { PatternBuffer } from './pattern-watch.ts';
+import type { SchemaJob, SchemaReply, SchemaResult } from './schema-thread.ts';
+import { rejectIfUnreliable } from './unreliable.ts';
+import { compileSchema, type SchemaValidator } from './validator.ts';
+import { applyDefaults } from './with-defaults.ts';
 
 /** The worker thread that runs users' schemas and patterns. `schema-thread.ts` terminates it if one takes too long. */
 
@@ -23,60 +23,60 @@ function buildReply(job: SchemaJob): SchemaReply {
   }
 }
 
-function runJob(job: SchemaJob): SchemaAnswer {
+function runJob(job: SchemaJob): SchemaResult {
   if (job.kind === 'batch') return runBatch(job.jobs);
   if (job.kind === 'faults')
     return { faults: getCachedValidator(job.schema).faultsOf(parseDeepValue(job.instance)) };
   if (job.kind === 'cases') return runCases(job);
-  const validator = openSchema(parseDeepValue(job.schema), workerData as PatternNote);
+  const validator = compileSchema(parseDeepValue(job.schema), workerData as PatternBuffer);
   if (job.kind === 'check') {
-    refuseUnreliable(validator.index);
+    rejectIfUnreliable(validator.index);
     return { faults: [] };
   }
   const savedDefaults = new Map(job.saved.map(([name, text]) => [name, parseDeepValue(text)]));
-  const { schema, ...rest } = putDefaults(validator, savedDefaults);
-  return { ...rest, schema: orderedText(schema) };
+  const { schema, ...rest } = applyDefaults(validator, savedDefaults);
+  return { ...rest, schema: stringifyOrdered(schema) };
 }
 
 const BATCH_MS = 100;
 
 /** Stops early if the jobs are slow, because the whole batch has only one job's time limit. */
-function runBatch(jobs: readonly SchemaJob[]): SchemaAnswer {
+function runBatch(jobs: readonly SchemaJob[]): SchemaResult {
   const deadlineMs = performance.now() + BATCH_MS;
-  const answers: SchemaAnswer[] = [];
+  const answers: SchemaResult[] = [];
   for (const job of jobs) if (performance.now() < deadlineMs) answers.push(runJob(job));
   return { answers };
 }
 
-function runCases({ schema, former, cases }: Cases): SchemaAnswer {
+function runCases({ schema, former, cases }: ValidationCases): SchemaResult {
   const validator = getReliableValidator(schema);
   return {
     cases: cases.map((schemaCase) =>
-      findNewFaults(validator, () => getReliableValidator(former), schemaCase),
+      findNewViolations(validator, () => getReliableValidator(former), schemaCase),
     ),
   };
 }
 
-const reliableValidators = new WeakSet<Validator>();
+const reliableValidators = new WeakSet<SchemaValidator>();
 
-function getReliableValidator(text: string): Validator {
+function getReliableValidator(text: string): SchemaValidator {
   const validator = getCachedValidator(text);
-  if (!reliableValidators.has(validator)) refuseUnreliable(validator.index);
+  if (!reliableValidators.has(validator)) rejectIfUnreliable(validator.index);
   reliableValidators.add(validator);
   return validator;
 }
 
 /** Caches validators, because the same schemas recur for each event and each page of minions. */
-const validatorCache = new Map<string, Validator>();
+const validatorCache = new Map<string, SchemaValidator>();
 const MAX_CACHED_VALIDATORS = 256;
 /** Enough for sixteen maximum-size schemas. Their compiled code must fit in the thread's memory. */
 const MAX_CACHED_CHARS = 2 * 1024 * 1024;
 let cachedChars = 0;
 
-function getCachedValidator(text: string): Validator {
+function getCachedValidator(text: string): SchemaValidator {
   const cached = validatorCache.get(text);
   if (cached !== undefined) return cached;
-  const validator = openSchema(parseDeepValue(text), workerData as PatternNote);
+  const validator = compileSchema(parseDeepValue(text), workerData as PatternBuffer);
   validatorCache.set(text, validator);
   cachedChars += text.length;
   for (const oldest of validatorCache.keys()) {

@@ -7,7 +7,7 @@ import {
   LIMITS,
   zEnc,
 } from '@colonnade/contracts';
-import { canonicalBytes, checkValue, type Value } from '@colonnade/value';
+import { checkValue, toCanonicalBytes, type Value } from '@colonnade/value';
 import { fromValueError } from '../http/body.ts';
 
 const FIELD = 'value';
@@ -25,7 +25,7 @@ export function checkPlainValue(value: Value): void {
       'the key "$enc" marks a sealed value and is allowed only at the top of a new secret',
     );
   }
-  const bytes = canonicalBytes(value).length;
+  const bytes = toCanonicalBytes(value).length;
   if (bytes > LIMITS.valueBytes)
     throw invalidValueError(`it has ${bytes} bytes, more than ${LIMITS.valueBytes}`);
 }

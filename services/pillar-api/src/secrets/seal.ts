@@ -1,13 +1,13 @@
-import { type Call, ColonnadeError, type PillarContext } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, type PillarContext } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn } from '../auth/rights.ts';
-import type { Input } from '../http/route.ts';
+import { requirePermissionOn } from '../auth/rights.ts';
+import type { HandlerInput } from '../http/route.ts';
 import type { Kms, Relocation } from '../kms/kms.ts';
-import { checkCount, chunksOf } from '../kms/kms-check.ts';
+import { assertItemCount, splitIntoChunks } from '../kms/kms-check.ts';
 import { checkPlainValue, isSealedValue } from './pillar-value.ts';
 
-type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
+type Caller = Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /**
  * Encrypts a secret's value for the store. An already encrypted value is kept as is, but must decrypt with exactly this
@@ -25,17 +25,17 @@ export async function sealForStore(
     checkPlainValue(value);
     return kms.seal(context, value, caller.call);
   }
-  await requireOn(caller.principal, 'secret:reveal', context);
+  await requirePermissionOn(caller.principal, 'secret:reveal', context);
   try {
     await kms.verify(caller.principal, context, value, caller.call);
   } catch (error) {
-    throw asValueFault(error);
+    throw toInvalidValueError(error);
   }
   return value;
 }
 
 /** Reports a decryption failure as a problem with the client's value rather than a stored one. */
-export function asValueFault(error: unknown): unknown {
+export function toInvalidValueError(error: unknown): unknown {
   if (!(error instanceof ColonnadeError)) return error;
   if (!['decrypt_failed', 'kid_unknown', 'value_invalid', 'bad_request'].includes(error.code)) return error;
   const reason =
@@ -47,7 +47,7 @@ export function asValueFault(error: unknown): unknown {
  * Has the KMS decrypt a stored value, using a grant derived from the caller's own token.
  * @throws ColonnadeError `decrypt_failed` (the stored value is at fault, not the request) | errors from crypto-kms
  */
-export async function openStored(
+export async function decryptStoredValue(
   kms: Pick<Kms, 'open'>,
   { principal, call }: Caller,
   pillar: PillarContext & { value: Value },
@@ -71,28 +71,28 @@ export async function resealAll(
   kms: Pick<Kms, 'reseal'>,
   principal: Principal,
   moves: readonly Relocation[],
-  call: Call,
+  call: CallContext,
 ): Promise<Value[]> {
   if (moves.length === 0) return [];
-  for (const { from } of moves) await requireOn(principal, 'secret:reveal', from);
+  for (const { from } of moves) await requirePermissionOn(principal, 'secret:reveal', from);
   const sealed: Value[] = [];
-  for (const chunk of chunksOf(moves)) {
+  for (const chunk of splitIntoChunks(moves)) {
     for (const [i, item] of (await kms.reseal(principal, chunk, call)).entries()) {
       if (!item.ok) throw toStoredValueError(item.error.code, item.error.message, chunk[i]?.from.name ?? '');
       sealed.push(item.result);
     }
   }
-  checkCount(sealed, moves);
+  assertItemCount(sealed, moves);
   return sealed;
 }
 
 /** Like `resealAll`, for a single pillar. */
-export async function resealOne(
+export async function resealPillar(
   kms: Pick<Kms, 'reseal'>,
   principal: Principal,
   pillar: PillarContext & { value: Value },
   to: PillarContext,
-  call: Call,
+  call: CallContext,
 ): Promise<Value> {
   const [value] = await resealAll(kms, principal, [{ from: pillar, to, value: pillar.value }], call);
   return value as Value;

@@ -1,27 +1,27 @@
-import { type Call, ColonnadeError, type Outline, readOutline } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, type Outline, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import {
-  contentOf,
+  describeFieldPath,
   findField,
+  getMarkerContent,
+  listMarkers,
   mapMarkers,
-  markersIn,
-  outlineOf,
-  type Step,
-  sealScalars,
+  markScalarsSecret,
+  type PathStep,
   setField,
-  showPath,
-  withoutState,
+  stripGeneratedState,
+  valueToOutline,
 } from '@colonnade/value/outline';
 import type { Principal } from '../auth/authenticate.ts';
-import { refuse } from '../estate/refuse.ts';
+import { createFieldError } from '../estate/refuse.ts';
 import type { Kms } from '../kms/kms.ts';
-import { readFieldPath } from './outlines/reveal.ts';
+import { parseFieldPath } from './outlines/reveal.ts';
 import { prepareOutline } from './outlines/write.ts';
 import { checkPlainValue } from './pillar-value.ts';
-import { openStored } from './seal.ts';
+import { decryptStoredValue } from './seal.ts';
 
-type Caller = { principal: Principal; call: Call };
+type Caller = { principal: Principal; call: CallContext };
 /** The secrets to decrypt: those at and below `field`, except for those at and below the paths in `except`. */
 type Selection = { field?: string | undefined; except?: readonly string[] | undefined };
 
@@ -42,13 +42,13 @@ export async function unsealValue(
   else {
     if (field !== undefined)
       throw new ColonnadeError('conflict', 'this pillar is encrypted as a whole: unseal it without a field');
-    const value = await openStored(kms, caller, pillar);
+    const value = await decryptStoredValue(kms, caller, pillar);
     checkPlainValue(value);
     if (except.length === 0) return { value, isSecret: false };
-    const plainOutline = outlineOf(value);
+    const plainOutline = valueToOutline(value);
     outline = except.reduce(
       (result, path) =>
-        setField(result, readFieldPath(path), sealScalars(requireField(plainOutline, path).value)),
+        setField(result, parseFieldPath(path), markScalarsSecret(requireField(plainOutline, path).value)),
       plainOutline,
     );
   }
@@ -65,27 +65,28 @@ async function decryptSelectedFields(
 ): Promise<Value> {
   const createPathMatcher = (rootPath: string) => {
     const steps = requireField(outline, rootPath).path;
-    return (path: readonly Step[]) => steps.every((step, i) => path[i] === step);
+    return (path: readonly PathStep[]) => steps.every((step, i) => path[i] === step);
   };
   const [isUnderField, exceptions] = [createPathMatcher(field), except.map(createPathMatcher)];
-  const isSelected = ({ tag, path }: { tag: string; path: readonly Step[] }) =>
+  const isSelected = ({ tag, path }: { tag: string; path: readonly PathStep[] }) =>
     tag === '!sealed' && isUnderField(path) && !exceptions.some((isExcepted) => isExcepted(path));
-  const selected = markersIn(outline).filter(isSelected);
+  const selected = listMarkers(outline).filter(isSelected);
   if (selected.length === 0) throw new ColonnadeError('conflict', 'there is no secret field to unseal');
-  const ids = new Set(selected.map(({ marker }) => String(contentOf(marker))));
+  const ids = new Set(selected.map(({ marker }) => String(getMarkerContent(marker))));
   const plaintexts = await kms.openFields(principal, pillar, [...ids], call);
-  return withoutState(
+  return stripGeneratedState(
     mapMarkers(outline, (foundMarker) =>
       isSelected(foundMarker)
-        ? (plaintexts[String(contentOf(foundMarker.marker))] ?? null)
+        ? (plaintexts[String(getMarkerContent(foundMarker.marker))] ?? null)
         : foundMarker.marker,
     ),
   );
 }
 
 function requireField(outline: Value, path: string) {
-  const keys = readFieldPath(path);
+  const keys = parseFieldPath(path);
   const match = findField(outline, keys);
-  if (match === undefined) throw refuse('field', `the pillar has no field ${showPath(keys)}`);
+  if (match === undefined)
+    throw createFieldError('field', `the pillar has no field ${describeFieldPath(keys)}`);
   return match;
 }

@@ -1,6 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type SentEvent,
   toColonnadeError,
@@ -8,35 +8,40 @@ import {
   zEventPublish,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import { isMapping, orderedText, partsOfJson, type Value } from '@colonnade/value';
+import { isMapping, splitJsonMembers, stringifyOrdered, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput } from '../http/body.ts';
-import type { Schemas } from '../schemas/schemas.ts';
-import type { Events } from '../telemetry.ts';
+import type { SchemaEngine } from '../schemas/schemas.ts';
+import type { Telemetry } from '../telemetry.ts';
 import { deadLetterServiceEvent } from './dead-letters.ts';
-import type { Pace } from './pace.ts';
-import { checkServiceEvent, type Incoming, publishServiceEvent, refusalReason } from './publish.ts';
-import { NoRoom, type Room } from './room.ts';
+import type { EventPacer } from './pace.ts';
+import {
+  checkServiceEvent,
+  getDeadLetterReason,
+  type IncomingEvent,
+  publishServiceEvent,
+} from './publish.ts';
+import { NoRoom, type StreamCapacity } from './room.ts';
 
-export type AcceptParts = {
+export type AcceptEventDeps = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
-  room: Pick<Room, 'store'>;
-  eventSchemas: Pick<Schemas, 'faultsOf'>;
-  events: Pick<Events, 'serviceEvent' | 'eventPublished'>;
-  pace: Pace;
+  room: Pick<StreamCapacity, 'store'>;
+  eventSchemas: Pick<SchemaEngine, 'faultsOf'>;
+  events: Pick<Telemetry, 'serviceEvent' | 'eventPublished'>;
+  pace: EventPacer;
 };
 
-export type Sender = { service: ServiceRecord; enrolment: string; rateKey: string };
+export type EventSender = { service: ServiceRecord; enrolment: string; rateKey: string };
 
 /**
  * Identifies the calling service.
  * @throws ColonnadeError `forbidden`, `unauthorized`
  */
-export async function callingService(
+export async function identifySender(
   estate: Pick<Estate, 'store'>,
   { workload, rateKey }: Principal,
-): Promise<Sender> {
+): Promise<EventSender> {
   const identity = workload?.kind === 'identity' ? workload.identity : undefined;
   if (identity?.workload.kind !== 'service')
     throw new ColonnadeError('forbidden', 'this operation needs the identity token of a service');
@@ -51,21 +56,21 @@ export async function callingService(
  * @throws ColonnadeError if the event is rejected. A permanent rejection stores a dead letter first
  */
 export async function acceptEvent(
-  { bus, eventSchemas, events, pace }: AcceptParts,
-  { service, rateKey }: Sender,
+  { bus, eventSchemas, events, pace }: AcceptEventDeps,
+  { service, rateKey }: EventSender,
   body: Value,
-  call: Call,
-): Promise<Incoming> {
+  call: CallContext,
+): Promise<IncomingEvent> {
   await pace(service.id);
   try {
     const incoming = {
       event: decodeEvent(body),
-      dataJson: partsOfJson(orderedText(body)).get('data') ?? 'null',
+      dataJson: splitJsonMembers(stringifyOrdered(body)).get('data') ?? 'null',
     };
     await checkServiceEvent(eventSchemas, rateKey, service, incoming);
     return incoming;
   } catch (error) {
-    const reason = refusalReason(error);
+    const reason = getDeadLetterReason(error);
     if (reason === undefined) throw error;
     await deadLetterServiceEvent(bus, service, body, { reason, error: toColonnadeError(error) }, call);
     events.serviceEvent(reason);
@@ -88,10 +93,10 @@ function decodeEvent(body: Value): SentEvent {
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function storeEvent(
-  deps: AcceptParts,
-  { service, enrolment }: Sender,
-  incoming: Incoming,
-  call: Call,
+  deps: AcceptEventDeps,
+  { service, enrolment }: EventSender,
+  incoming: IncomingEvent,
+  call: CallContext,
 ) {
   await deps.pace(service.id);
   const stored = await publishServiceEvent(deps, { service: service.id, enrolment }, incoming, call).catch(

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Bus } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   type ColonnadeError,
   clipText,
   type DeadLetterReason,
@@ -13,8 +13,8 @@ import {
   zServiceEventType,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import { canonicalText, type Value } from '@colonnade/value';
-import { marksSecrets } from './own-types.ts';
+import { stringifyCanonical, type Value } from '@colonnade/value';
+import { hasSecretEventFields } from './own-types.ts';
 
 /** The fields that are kept even when an event's data is dropped. */
 const ENVELOPE_FIELDS = ['id', 'type', 'subject', 'time'] as const;
@@ -33,9 +33,11 @@ export async function deadLetterServiceEvent(
   service: ServiceRecord,
   body: Value,
   { reason, error }: { reason: DeadLetterReason; error: ColonnadeError },
-  call: Call,
+  call: CallContext,
 ): Promise<void> {
-  const payloadText = marksSecrets(service) ? canonicalText(withoutData(body)) : serializeTruncated(body);
+  const payloadText = hasSecretEventFields(service)
+    ? stringifyCanonical(stripEventData(body))
+    : serializeTruncated(body);
   const deadLetter = {
     reason,
     detail: clipText(error.message, MAX_DETAIL_CHARS),
@@ -44,7 +46,7 @@ export async function deadLetterServiceEvent(
     payload_b64: Buffer.from(payloadText).subarray(0, LIMITS.serviceEventDeadBytes).toString('base64'),
     ...(call.auditID === undefined ? {} : { audit_id: call.auditID }),
   };
-  const digest = createHash('sha256').update(`${service.id}\n${reason}\n`).update(canonicalText(body));
+  const digest = createHash('sha256').update(`${service.id}\n${reason}\n`).update(stringifyCanonical(body));
   await bus.publishDurable(
     {
       subject: eventsDeadSubject(service.id),
@@ -61,11 +63,11 @@ export async function deadLetterServiceEvent(
  * JSON.
  */
 function serializeTruncated(body: Value): string {
-  const fullText = canonicalText(body);
+  const fullText = stringifyCanonical(body);
   const fits = (text: string) => Buffer.byteLength(text) <= LIMITS.serviceEventDeadBytes;
   let text = fullText;
   for (let chars = LIMITS.serviceEventDeadBytes; !fits(text) && chars > 0; chars -= TRUNCATION_STEP_CHARS)
-    text = canonicalText({ ...withoutData(body), beginning: clipText(fullText, chars) });
+    text = stringifyCanonical({ ...stripEventData(body), beginning: clipText(fullText, chars) });
   return text;
 }
 
@@ -74,7 +76,7 @@ function getFields(body: Value): Readonly<Record<string, Value>> {
 }
 
 /** Keeps only the envelope's string fields, because the data may hold a secret under any name. */
-export function withoutData(body: Value): Record<string, string> {
+export function stripEventData(body: Value): Record<string, string> {
   const fields = getFields(body);
   return Object.fromEntries(
     ENVELOPE_FIELDS.flatMap((name) => {

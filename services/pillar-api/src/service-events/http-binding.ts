@@ -3,11 +3,11 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { unescape as percentDecode } from 'node:querystring';
 import { CLOUD_EVENT_MEDIA_TYPES, ColonnadeError } from '@colonnade/contracts';
 import {
+  attachRawJson,
   isMapping,
-  jsonOfParts,
-  keepJson,
-  orderedText,
-  partsOfJson,
+  joinJsonMembers,
+  splitJsonMembers,
+  stringifyOrdered,
   type Value,
   type ValueObject,
 } from '@colonnade/value';
@@ -16,18 +16,19 @@ import { isJsonBody, parseBody } from '../http/body.ts';
 const { structured: STRUCTURED, batched: BATCHED } = CLOUD_EVENT_MEDIA_TYPES;
 
 /**
- * Parses a request in any mode of the CloudEvents HTTP binding, or as plain JSON. `orderedText` will write each event's
+ * Parses a request in any mode of the CloudEvents HTTP binding, or as plain JSON. `stringifyOrdered` will write each event's
  * numbers exactly as they were sent.
  * @returns one event in JSON form, a list of events, or undefined if the request has none
  * @throws ColonnadeError `unsupported_media_type`, `bad_request`, `value_invalid`
  */
-export function readEventRequest(headers: IncomingHttpHeaders, body: Buffer): Value | undefined {
+export function parseEventRequest(headers: IncomingHttpHeaders, body: Buffer): Value | undefined {
   const { 'content-type': contentType, 'content-encoding': encoding } = headers;
   if (isBinaryMode(headers) && (encoding ?? 'identity') === 'identity')
-    return readBinaryEvent(headers, body, fromLatin1);
+    return parseBinaryEvent(headers, body, fromLatin1);
   if (body.length === 0) return undefined;
   const isJson = [STRUCTURED, BATCHED, 'application/json'].includes(parseMediaType(contentType));
-  if (isJson && isJsonBody(contentType, encoding)) return keepNumbers(parseBody(body)?.tree ?? null, body);
+  if (isJson && isJsonBody(contentType, encoding))
+    return preserveNumberLiterals(parseBody(body)?.tree ?? null, body);
   throw new ColonnadeError(
     'unsupported_media_type',
     `the body must be application/json, ${STRUCTURED} or ${BATCHED} in UTF-8, or come with ce- headers; it must not be compressed`,
@@ -35,14 +36,14 @@ export function readEventRequest(headers: IncomingHttpHeaders, body: Buffer): Va
 }
 
 /**
- * Makes `orderedText` write the numbers of an event, or a list of events, exactly as they appear in the original JSON.
+ * Makes `stringifyOrdered` write the numbers of an event, or a list of events, exactly as they appear in the original JSON.
  */
-export function keepNumbers(tree: Value, json: Buffer): Value {
-  if (isMapping(tree)) return keepJson(tree, jsonOfParts(partsOfJson(json.toString())));
+export function preserveNumberLiterals(tree: Value, json: Buffer): Value {
+  if (isMapping(tree)) return attachRawJson(tree, joinJsonMembers(splitJsonMembers(json.toString())));
   if (!Array.isArray(tree)) return tree;
-  const items = partsOfJson(json.toString());
+  const items = splitJsonMembers(json.toString());
   return tree.map((event, index) =>
-    isMapping(event) ? keepJson(event, items.get(String(index)) ?? '') : event,
+    isMapping(event) ? attachRawJson(event, items.get(String(index)) ?? '') : event,
   );
 }
 
@@ -57,7 +58,7 @@ export function isBinaryMode(headers: IncomingHttpHeaders): boolean {
  * @param decodeHeader reverses the transport's encoding of a header value
  * @throws ColonnadeError `bad_request`, `value_invalid`
  */
-export function readBinaryEvent(
+export function parseBinaryEvent(
   headers: IncomingHttpHeaders,
   body: Buffer,
   decodeHeader = (value: string) => value,
@@ -69,8 +70,8 @@ export function readBinaryEvent(
   const { json, ...data } = toDataFields(headers['content-type'] ?? attributes.datacontenttype, body);
   const event = { ...attributes, ...data };
   if (json === undefined) return event;
-  const members = [...partsOfJson(orderedText(event)), ...partsOfJson(`{"data":${body}}`)];
-  return keepJson({ ...event, data: json }, jsonOfParts(new Map(members)));
+  const members = [...splitJsonMembers(stringifyOrdered(event)), ...splitJsonMembers(`{"data":${body}}`)];
+  return attachRawJson({ ...event, data: json }, joinJsonMembers(new Map(members)));
 }
 
 function parseMediaType(contentType: string | undefined): string {

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { createIntake } from './intake.ts';
+import { createEventIntake } from './intake.ts';
 
 /** An intake whose storage the test controls. */
 function createTestIntake(store: (id: string) => unknown) {
   const state = { stored: [] as string[], dropped: [] as string[], refused: [] as number[], clockMs: 0 };
-  const intake = createIntake(
+  const intake = createEventIntake(
     {
       admit() {},
       refused() {},

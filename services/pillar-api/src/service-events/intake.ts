@@ -1,7 +1,7 @@
 import type { Publication } from '@colonnade/bus';
 import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
-import { PROBLEMS } from '../http/problem.ts';
+import { HTTP_PROBLEMS } from '../http/problem.ts';
 import { NoRoom } from './room.ts';
 
 type StoreResult = Parameters<Publication['accept']>[0];
@@ -40,7 +40,7 @@ const DRAIN_TIMEOUT_MS = 4000;
  * Queues the events that services publish over NATS, in order for each service. The sender of a plain publish can
  * neither slow down nor try again, so its events wait in memory, and are retried here during a short outage.
  */
-export function createIntake(steps: IntakeSteps, nowMs: () => number = () => performance.now()): Intake {
+export function createEventIntake(steps: IntakeSteps, nowMs: () => number = () => performance.now()): Intake {
   const queues = new Map<string, ServiceQueue>();
   const stopping = new AbortController();
   let totalBytes = 0;
@@ -49,7 +49,7 @@ export function createIntake(steps: IntakeSteps, nowMs: () => number = () => per
 
   const refuse = ({ from, isPlain, refuse: sendRefusal }: Publication, error: ColonnadeError): void => {
     steps[isPlain ? 'dropped' : 'refused'](from.service, 1, error);
-    if (!isPlain) sendRefusal(PROBLEMS[error.code].status, error.message);
+    if (!isPlain) sendRefusal(HTTP_PROBLEMS[error.code].status, error.message);
   };
   const adjustUsage = (queue: ServiceQueue, { bytes }: QueueEntry, sign: 1 | -1): void => {
     queue.count += sign;

@@ -1,52 +1,52 @@
-import { type Call, ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
 import { decodeInput, type ParsedBody } from '../http/body.ts';
-import { limitRate } from '../http/rates.ts';
-import { operationOf, type Route, writeAnswer } from '../http/route.ts';
-import { type AcceptParts, acceptEvent, callingService, type Sender, storeEvent } from './accept.ts';
-import { readEventRequest } from './http-binding.ts';
-import type { Incoming } from './publish.ts';
+import { enforceRateLimit } from '../http/rates.ts';
+import { getOperation, type Route, writeResponse } from '../http/route.ts';
+import { type AcceptEventDeps, acceptEvent, type EventSender, identifySender, storeEvent } from './accept.ts';
+import { parseEventRequest } from './http-binding.ts';
+import type { IncomingEvent } from './publish.ts';
 import { inPublishSpan } from './trace.ts';
 
-export type PublishParts = AcceptParts & {
+export type PublishRouteDeps = AcceptEventDeps & {
   estate: Pick<Estate, 'store'>;
   eventRates: RateLimiter;
   config: { eventsPerMinute: number };
 };
 
 /** `POST /events` accepts one event or a batch, and responds once all of them are in the stream. */
-export function publishRoute(deps: PublishParts): Route {
-  const operation = operationOf('POST /events');
+export function createPublishRoute(deps: PublishRouteDeps): Route {
+  const operation = getOperation('POST /events');
   const { body: request, answer, floor, query } = operation;
   return {
     operation,
     audit: { request, response: answer, floor, isPublish: true },
     rates: deps.eventRates,
     sizeHint: `an event's data is limited to ${LIMITS.serviceEventBytes} bytes`,
-    parse: readEventRequest,
+    parse: parseEventRequest,
     async run({ body: parsed, headers, query: rawQuery }, reply, principal, call) {
       decodeInput(query, rawQuery);
-      const body = (parsed as ParsedBody | undefined)?.tree ?? readEventRequest(headers, Buffer.alloc(0));
+      const body = (parsed as ParsedBody | undefined)?.tree ?? parseEventRequest(headers, Buffer.alloc(0));
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a JSON body');
-      const sender = await callingService(deps.estate, principal);
-      const store = (incoming: Incoming) =>
+      const sender = await identifySender(deps.estate, principal);
+      const store = (incoming: IncomingEvent) =>
         inPublishSpan(sender.service.id, incoming, headers, async (tracedEvent) => {
           const { seq: _, ...stored } = await storeEvent(deps, sender, tracedEvent, call);
           return { id: tracedEvent.event.id, ...stored };
         });
       if (!Array.isArray(body)) {
         const stored = await store(await acceptEvent(deps, sender, body, call));
-        return writeAnswer(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
+        return writeResponse(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
       }
       const maxEvents = Math.min(LIMITS.eventsPerRequest, deps.config.eventsPerMinute);
       if (body.length > maxEvents)
         throw new ColonnadeError('too_large', `a batch may have at most ${maxEvents} events`);
       // The request itself already counted as one event.
-      if (body.length > 1) limitRate(deps.eventRates, sender.rateKey, reply, body.length - 1);
+      if (body.length > 1) enforceRateLimit(deps.eventRates, sender.rateKey, reply, body.length - 1);
       const items = await Promise.all((await acceptBatch(deps, sender, body, call)).map(store));
-      return writeAnswer(reply, answer, {
+      return writeResponse(reply, answer, {
         status: items.every(({ duplicate }) => duplicate) ? 200 : 201,
         body: { items },
       });
@@ -55,12 +55,12 @@ export function publishRoute(deps: PublishParts): Route {
 }
 
 async function acceptBatch(
-  deps: PublishParts,
-  sender: Sender,
+  deps: PublishRouteDeps,
+  sender: EventSender,
   batch: readonly Value[],
-  call: Call,
-): Promise<Incoming[]> {
-  const events: Incoming[] = [];
+  call: CallContext,
+): Promise<IncomingEvent[]> {
+  const events: IncomingEvent[] = [];
   try {
     for (const body of batch) events.push(await acceptEvent(deps, sender, body, call));
     return events;

@@ -3,23 +3,23 @@ import { ColonnadeError, LIMITS, parseMessage, startCall, workloadSubject } from
 import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
-import type { Events } from '../telemetry.ts';
-import { type AcceptParts, acceptEvent, storeEvent } from './accept.ts';
-import { isBinaryMode, keepNumbers, readBinaryEvent } from './http-binding.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { type AcceptEventDeps, acceptEvent, storeEvent } from './accept.ts';
+import { isBinaryMode, parseBinaryEvent, preserveNumberLiterals } from './http-binding.ts';
 import type { IntakeSteps } from './intake.ts';
 import { inPublishSpan } from './trace.ts';
 
-export type IntakeParts = AcceptParts & {
+export type IntakeDeps = AcceptEventDeps & {
   store: Pick<EstateStore, 'getService'>;
   eventRates: RateLimiter;
-  events: Pick<Events, 'publishesDropped' | 'eventsRefused'>;
+  events: Pick<Telemetry, 'publishesDropped' | 'eventsRefused'>;
 };
 
 /**
  * Accepts events that services publish to the exchange, with the same checks and rate limit as `POST /events`. Events
  * that arrive together share one store lookup.
  */
-export function intakeSteps(deps: IntakeParts, budgetMs: number): IntakeSteps {
+export function createIntakeSteps(deps: IntakeDeps, budgetMs: number): IntakeSteps {
   return {
     admit(service) {
       if (!deps.eventRates.take(getRateKey(service)).allowed)
@@ -39,7 +39,7 @@ export function intakeSteps(deps: IntakeParts, budgetMs: number): IntakeSteps {
 
 /** @returns the step that stores the event */
 async function checkPublication(
-  deps: AcceptParts,
+  deps: AcceptEventDeps,
   servicePromise: Promise<ServiceRecord | undefined>,
   publication: Publication,
   budgetMs: number,
@@ -63,9 +63,9 @@ async function checkPublication(
  */
 function parsePublication({ headers, payload }: Publication): Value {
   const body = Buffer.from(payload);
-  if (isBinaryMode(headers)) return readBinaryEvent(headers, body);
+  if (isBinaryMode(headers)) return parseBinaryEvent(headers, body);
   const tree = parseMessage(body, { maxBytes: LIMITS.httpBodyBytes });
-  if (!Array.isArray(tree)) return keepNumbers(tree, body);
+  if (!Array.isArray(tree)) return preserveNumberLiterals(tree, body);
   throw new ColonnadeError(
     'unprocessable',
     'a NATS message can hold only one event: send them separately, or send the batch to POST /events',

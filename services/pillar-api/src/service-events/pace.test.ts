@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createPace } from './pace.ts';
+import { createEventPacer } from './pace.ts';
 
 test('a burst stays in order, and lets other work and other services in', async () => {
-  const pace = createPace();
+  const pace = createEventPacer();
   const done: number[] = [];
   const burst = Array.from({ length: 1000 }, (_, i) => pace('shop').then(() => done.push(i)));
   await Promise.all([nextTurn(), pace('mill')]);

@@ -1,8 +1,8 @@
 import type { StoredMessage } from '@colonnade/bus';
-import { ColonnadeError, readStoredEvent, serviceOfSource } from '@colonnade/contracts';
+import { ColonnadeError, parseServiceSource, readStoredEvent } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { viewTime } from '../estate/view-fields.ts';
-import { marksSecrets } from './own-types.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { hasSecretEventFields } from './own-types.ts';
 
 type DeliveryFailure = { attempts?: number | undefined; reason?: string | undefined };
 
@@ -10,7 +10,7 @@ type DeliveryFailure = { attempts?: number | undefined; reason?: string | undefi
  * Converts a cursor to the sequence number after which the page begins.
  * @throws ColonnadeError `unprocessable`
  */
-export function seqOfCursor(cursor = '0'): number {
+export function parseSeqCursor(cursor = '0'): number {
   if (/^\d{1,15}$/u.test(cursor)) return Number(cursor);
   throw new ColonnadeError('unprocessable', 'cursor: is not from this list', { field: 'cursor' });
 }
@@ -19,7 +19,7 @@ export function seqOfCursor(cursor = '0'): number {
  * Formats stored events for an admin. The data is omitted if the event's service marks secrets in a schema or has been
  * deleted.
  */
-export async function viewEvents(
+export async function buildEventViews(
   store: Pick<EstateStore, 'getService'>,
   messages: readonly (StoredMessage & DeliveryFailure)[],
 ) {
@@ -28,14 +28,14 @@ export async function viewEvents(
   for (const { seq, storedAtMs, payload, attempts, reason } of messages) {
     const fullEvent = readStoredEvent(payload);
     if (fullEvent === undefined) continue;
-    const name = serviceOfSource(String(fullEvent.source));
+    const name = parseServiceSource(String(fullEvent.source));
     if (name !== undefined && !isHiddenByService.has(name)) {
       const service = await store.getService(name);
-      isHiddenByService.set(name, service === undefined || marksSecrets(service));
+      isHiddenByService.set(name, service === undefined || hasSecretEventFields(service));
     }
     const { data: _data, data_base64: _bytes, ...envelope } = fullEvent;
     const event = isHiddenByService.get(name) ? envelope : fullEvent;
-    items.push({ number: seq, stored_at: viewTime(storedAtMs), event, ...(reason && { attempts, reason }) });
+    items.push({ number: seq, stored_at: toIsoTime(storedAtMs), event, ...(reason && { attempts, reason }) });
   }
   return items;
 }

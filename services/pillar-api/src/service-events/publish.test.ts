@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import { checkServiceEvent, type Incoming } from './publish.ts';
+import { checkServiceEvent, type IncomingEvent } from './publish.ts';
 
 test('the refusal of an undeclared type names it, and the types that are declared', async () => {
   const service = { id: 'shop', types: [{ type: 'order.placed' }] } as unknown as ServiceRecord;
-  const incoming = { event: { id: '1', type: 'order.created' }, dataJson: 'null' } as Incoming;
+  const incoming = { event: { id: '1', type: 'order.created' }, dataJson: 'null' } as IncomingEvent;
   await assert.rejects(checkServiceEvent({ faultsOf: () => assert.fail() }, 'shop', service, incoming), {
     code: 'forbidden',
     reason: 'event_type_refused',

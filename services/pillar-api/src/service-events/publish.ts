@@ -1,7 +1,7 @@
 import type { Bus } from '@colonnade/bus';
 import {
   buildServiceEvent,
-  type Call,
+  type CallContext,
   ColonnadeError,
   type DeadLetterReason,
   type ErrorCode,
@@ -13,29 +13,35 @@ import {
   UNSET_ATTRIBUTE,
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
-import { canonicalText, jsonOfParts, orderedText, partsOfJson, type Value } from '@colonnade/value';
-import type { Schemas } from '../schemas/schemas.ts';
-import { typesOf } from './own-types.ts';
-import type { Room } from './room.ts';
+import {
+  joinJsonMembers,
+  splitJsonMembers,
+  stringifyCanonical,
+  stringifyOrdered,
+  type Value,
+} from '@colonnade/value';
+import type { SchemaEngine } from '../schemas/schemas.ts';
+import { getEventTypes } from './own-types.ts';
+import type { StreamCapacity } from './room.ts';
 
 const MAX_LISTED_TYPES = 10;
 
 /** A parsed event, and its data as JSON with the numbers exactly as sent. */
-export type Incoming = { event: SentEvent; dataJson: string; trace?: TraceContext | undefined };
+export type IncomingEvent = { event: SentEvent; dataJson: string; trace?: TraceContext | undefined };
 
 /**
  * Checks an event against what its service may publish.
- * @param caller the key by which `Schemas` tells callers apart
+ * @param caller the key by which `SchemaEngine` tells callers apart
  * @throws EventRefusal if the type is not allowed, or the event is too large or violates its schema | ColonnadeError
  * `overloaded`, `unavailable`
  */
 export async function checkServiceEvent(
-  schemas: Pick<Schemas, 'faultsOf'>,
+  schemas: Pick<SchemaEngine, 'faultsOf'>,
   caller: string,
   service: ServiceRecord,
-  { event: { data = null, data_base64: bytes, ...attributes }, dataJson }: Incoming,
+  { event: { data = null, data_base64: bytes, ...attributes }, dataJson }: IncomingEvent,
 ): Promise<void> {
-  const declaredType = typesOf(service).find((candidate) => candidate.type === attributes.type);
+  const declaredType = getEventTypes(service).find((candidate) => candidate.type === attributes.type);
   if (declaredType === undefined) {
     const advice = `An admin can change the list with "colonnade service set ${service.id} --type TYPE"`;
     throw new EventRefusal(
@@ -49,7 +55,7 @@ export async function checkServiceEvent(
     const message = `data: is over ${LIMITS.serviceEventBytes} bytes`;
     throw new EventRefusal('too_large', 'too_large', message, 'data');
   }
-  if (Buffer.byteLength(canonicalText(attributes as Value)) > LIMITS.eventAttributesBytes) {
+  if (Buffer.byteLength(stringifyCanonical(attributes as Value)) > LIMITS.eventAttributesBytes) {
     const message = `the attributes total more than ${LIMITS.eventAttributesBytes} bytes`;
     throw new EventRefusal('too_large', 'too_large', message, 'attributes');
   }
@@ -68,7 +74,7 @@ export async function checkServiceEvent(
 }
 
 function describeDeclaredTypes(service: ServiceRecord): string {
-  const types = typesOf(service).map(({ type }) => type);
+  const types = getEventTypes(service).map(({ type }) => type);
   const suffix = types.length > MAX_LISTED_TYPES ? ` and ${types.length - MAX_LISTED_TYPES} more` : '';
   return `Its types: ${types.slice(0, MAX_LISTED_TYPES).join(', ') || 'none'}${suffix}`;
 }
@@ -77,7 +83,7 @@ function describeDeclaredTypes(service: ServiceRecord): string {
  * Validates an event's data. An event that takes too long is rejected permanently, because a retry would time out too.
  */
 async function findViolations(
-  schemas: Pick<Schemas, 'faultsOf'>,
+  schemas: Pick<SchemaEngine, 'faultsOf'>,
   caller: string,
   schema: Value,
   data: Value,
@@ -96,10 +102,10 @@ async function findViolations(
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function publishServiceEvent(
-  { bus, room }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; room: Pick<Room, 'store'> },
+  { bus, room }: { bus: Pick<Bus, 'publishDurable' | 'isConnected'>; room: Pick<StreamCapacity, 'store'> },
   sender: { service: string; enrolment: string },
-  { event: sentEvent, dataJson, trace }: Incoming,
-  call: Call,
+  { event: sentEvent, dataJson, trace }: IncomingEvent,
+  call: CallContext,
 ): Promise<{ seq: number; duplicate: boolean }> {
   const { subject = '', time = new Date().toISOString(), ...attributes } = sentEvent;
   const event = buildServiceEvent(sender, {
@@ -112,7 +118,7 @@ export async function publishServiceEvent(
   const message = {
     subject: serviceEventSubject(sender.service, attributes.type),
     msgId: eventMsgId(event),
-    payload: Buffer.from(jsonOfParts(partsOfJson(orderedText(event)).set('data', dataJson))),
+    payload: Buffer.from(joinJsonMembers(splitJsonMembers(stringifyOrdered(event)).set('data', dataJson))),
     headers: { ...trace },
     allowDuplicate: true,
   };
@@ -144,7 +150,7 @@ class EventRefusal extends ColonnadeError {
 }
 
 /** Returns the reason for a dead letter, or undefined if the failure is temporary or not caused by the event. */
-export function refusalReason(error: unknown): DeadLetterReason | undefined {
+export function getDeadLetterReason(error: unknown): DeadLetterReason | undefined {
   if (error instanceof EventRefusal) return error.deadLetter;
   // An invalid envelope means that the body is not an event at all.
   const isInvalidEnvelope = error instanceof ColonnadeError && error.code === 'unprocessable';

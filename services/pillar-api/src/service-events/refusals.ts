@@ -11,27 +11,27 @@ import {
 } from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { viewTime } from '../estate/view-fields.ts';
-import { withoutData } from './dead-letters.ts';
-import { marksSecrets } from './own-types.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { stripEventData } from './dead-letters.ts';
+import { hasSecretEventFields } from './own-types.ts';
 
 /**
  * Lists a service's refused events, and those whose hooks failed and have not succeeded since, newest first.
  * @throws ColonnadeError `conflict` if NATS has an earlier release's permissions | `unavailable`, `bus_unavailable`
  */
-export async function listRefusals(bus: Pick<Bus, 'readStream'>, service: ServiceRecord) {
+export async function listRefusedEvents(bus: Pick<Bus, 'readStream'>, service: ServiceRecord) {
   const range = { from: { afterSeq: 0 }, limit: LIMITS.pageRows, subject: eventsDeadSubject(service.id) };
   const deadLetters = await bus.readStream(EVENTS_DEAD_STREAM, range).catch(rethrowWithAdvice);
   const succeededSeqs = new Set<number>();
   // The schema may have marked a secret only after the event was refused.
-  const hidesData = marksSecrets(service);
+  const hidesData = hasSecretEventFields(service);
   return deadLetters.reverse().flatMap(({ payload, headers, storedAtMs }) => {
     const { reason, detail, seq, payload_b64, audit_id } = decode(zDeadLetter, payload);
     if (headers?.get(HEADER_HOOKS_SUCCEEDED)) succeededSeqs.add(seq);
     if (succeededSeqs.has(seq)) return [];
     const body = decodeBody(payload_b64);
-    const event = hidesData ? withoutData(body) : body;
-    return { at: viewTime(storedAtMs), reason, detail, event, number: seq || undefined, audit_id };
+    const event = hidesData ? stripEventData(body) : body;
+    return { at: toIsoTime(storedAtMs), reason, detail, event, number: seq || undefined, audit_id };
   });
 }
 

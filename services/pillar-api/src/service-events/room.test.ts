@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { serviceEventSubject, startCall } from '@colonnade/contracts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { createRoom, type RoomParts } from './room.ts';
-import { bytesOf } from './usage.ts';
+import { createStreamCapacity, type StreamCapacityDeps } from './room.ts';
+import { estimateEventBytes } from './usage.ts';
 
 const buildMessage = (service: string) => ({
   subject: serviceEventSubject(service, 'note'),
@@ -21,7 +21,7 @@ function setUpCapacity(services: readonly string[], inboxUntil: (service: string
     reads: 0,
     beforeTrim: async () => {},
   };
-  const size = bytesOf(buildMessage('shop'));
+  const size = estimateEventBytes(buildMessage('shop'));
   const isUnder = (filter: string, subject: string) => subject.startsWith(filter.slice(0, -1));
   const bus = {
     async readStreamSpace() {
@@ -44,8 +44,8 @@ function setUpCapacity(services: readonly string[], inboxUntil: (service: string
       );
     },
   };
-  const capacity = createRoom({
-    bus: bus as unknown as RoomParts['bus'],
+  const capacity = createStreamCapacity({
+    bus: bus as unknown as StreamCapacityDeps['bus'],
     readInboxes: async () => [{ why: 'billing is behind', handledUntil: inboxUntil }],
     wake: () => void world.wakes++,
     requestBudgetMs: 5000,

@@ -1,30 +1,30 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bus, type DurableMessage, isStreamFull, type StreamSpace } from '@colonnade/bus';
 import {
-  adviseMoreSpace,
-  type Call,
+  type CallContext,
   ColonnadeError,
-  eventNameOf,
+  getStreamCapacityAdvice,
+  parseEventSubject,
   remainingMs,
   SERVICE_EVENTS_STREAM,
   serviceHooksConsumer,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
-import { type Reader, slowestReader, trimHandled } from './trim.ts';
-import { bytesOf, createUsageMeter } from './usage.ts';
+import { type EventReader, findSlowestReader, trimHandledEvents } from './trim.ts';
+import { createUsageMeter, estimateEventBytes } from './usage.ts';
 
-export type RoomParts = {
+export type StreamCapacityDeps = {
   bus: Pick<Bus, 'readStream' | 'readStreamSpace' | 'trimStream' | 'consumerState'>;
   /** Reads the position of each subscriber's inbox. */
-  readInboxes(space: StreamSpace): Promise<Reader[]>;
+  readInboxes(space: StreamSpace): Promise<EventReader[]>;
   /** Wakes the job that calls `make`. */
   wake(): void;
   requestBudgetMs: number;
 };
 
 /** Manages the space in the service event stream. */
-export type Room = {
+export type StreamCapacity = {
   /**
    * Runs one round of the job: checks the stream, and removes handled events if space is short.
    * @throws ColonnadeError
@@ -35,7 +35,7 @@ export type Room = {
    * @throws ColonnadeError `bus_unavailable` if there is no room before the call's deadline, or any error from
    * `publish`
    */
-  store<T>(message: DurableMessage, call: Call, publish: () => Promise<T>): Promise<T>;
+  store<T>(message: DurableMessage, call: CallContext, publish: () => Promise<T>): Promise<T>;
 };
 
 /** Below the 70% at which `health` warns, so that a warning always refers to events that are still needed. */
@@ -70,7 +70,12 @@ type UsageSnapshot = {
 /** The key for the total across all services in the byte counts. */
 const ALL_SERVICES = '*';
 
-export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomParts): Room {
+export function createStreamCapacity({
+  bus,
+  readInboxes,
+  wake,
+  requestBudgetMs,
+}: StreamCapacityDeps): StreamCapacity {
   const measure = createUsageMeter(bus);
   const [startedBytes, finishedBytes] = [new Map<string, number>(), new Map<string, number>()];
   const queues = new Map<string, Promise<unknown>>();
@@ -78,7 +83,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   let snapshot: UsageSnapshot | undefined;
   /** The start time of the last round that removed nothing. */
   let lastEmptyRoundMs = Number.NEGATIVE_INFINITY;
-  let readers: readonly Reader[] = [];
+  let readers: readonly EventReader[] = [];
   let forbidden: { error: ColonnadeError; untilMs: number } | undefined;
 
   const countBytesSince = (baseline: UsageSnapshot, service: string) =>
@@ -98,7 +103,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   };
 
   const streamFullError = (service: string) =>
-    new NoRoom(service, forbidden?.error.message ?? describeSlowReader(slowestReader(readers, service)));
+    new NoRoom(service, forbidden?.error.message ?? describeSlowReader(findSlowestReader(readers, service)));
 
   /**
    * Waits until the stream has room for a service's event.
@@ -107,7 +112,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   const waitForCapacity = async (
     service: string,
     bytes: number,
-    call: Call,
+    call: CallContext,
     afterMs: number,
     needsFreshSnapshot: boolean,
   ) => {
@@ -132,12 +137,12 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
 
   const tryPublish = async <T>(
     message: DurableMessage,
-    call: Call,
+    call: CallContext,
     publish: () => Promise<T>,
     needsFreshSnapshot: boolean,
   ) => {
-    const { service = '' } = eventNameOf(message.subject);
-    const [bytes, receivedAtMs] = [bytesOf(message), performance.now()];
+    const { service = '' } = parseEventSubject(message.subject);
+    const [bytes, receivedAtMs] = [estimateEventBytes(message), performance.now()];
     const admission = Promise.resolve(queues.get(service)).then(() =>
       waitForCapacity(service, bytes, call, receivedAtMs, needsFreshSnapshot),
     );
@@ -157,7 +162,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
     ]);
     readers = [{ why: 'hook-runner has not taken its events yet', handledUntil: () => ackedSeq }, ...inboxes];
     try {
-      const hasTrimmed = await trimHandled(bus, space, readers);
+      const hasTrimmed = await trimHandledEvents(bus, space, readers);
       if (hasTrimmed) forbidden = undefined;
       return hasTrimmed;
     } catch (cause) {
@@ -193,7 +198,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
           if (!isStreamFull(error)) throw error;
         }
       }
-      throw streamFullError(eventNameOf(message.subject).service ?? '');
+      throw streamFullError(parseEventSubject(message.subject).service ?? '');
     },
   };
 }
@@ -202,7 +207,7 @@ function addBytes(totals: Map<string, number>, service: string, bytes: number): 
   for (const key of [service, ALL_SERVICES]) totals.set(key, (totals.get(key) ?? 0) + bytes);
 }
 
-function describeSlowReader(reader: Reader | undefined): string {
+function describeSlowReader(reader: EventReader | undefined): string {
   return `${reader?.why ?? 'a reader has not taken its events yet'}; "colonnade health" shows why`;
 }
 
@@ -210,7 +215,7 @@ export class NoRoom extends ColonnadeError {
   constructor(service: string, reason: string) {
     super(
       'bus_unavailable',
-      `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${reason}. ${adviseMoreSpace('service_events')}`,
+      `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${reason}. ${getStreamCapacityAdvice('service_events')}`,
       { reason: 'event_stream_full' },
     );
   }

@@ -1,27 +1,27 @@
 import { readTraceContext, type SentEvent, type TraceContext } from '@colonnade/contracts';
-import { currentTrace, currentTraceId, inSpan } from '@colonnade/service-kit/spans';
-import type { Incoming } from './publish.ts';
+import { getCurrentTrace, getCurrentTraceId, withSpan } from '@colonnade/service-kit/spans';
+import type { IncomingEvent } from './publish.ts';
 
 /** The span attributes that OpenTelemetry defines for a CloudEvent. */
-export function eventAttributes({ id, type }: Pick<SentEvent, 'id' | 'type'>): Record<string, string> {
+export function toEventSpanAttributes({ id, type }: Pick<SentEvent, 'id' | 'type'>): Record<string, string> {
   return { 'cloudevents.event_id': id, 'cloudevents.event_type': type };
 }
 
 /** Stores an event within its sender's trace, which is passed on even if tracing is off in this service. */
 export function inPublishSpan<T>(
   service: string,
-  incoming: Incoming,
+  incoming: IncomingEvent,
   headers: Readonly<Record<string, unknown>>,
-  store: (traced: Incoming) => Promise<T>,
+  store: (traced: IncomingEvent) => Promise<T>,
 ): Promise<T> {
   const { event } = incoming;
   const parent = findParentTrace(event) ?? readTraceContext(headers);
-  const attributes = { ...eventAttributes(event), 'colonnade.service': service };
-  return inSpan(
+  const attributes = { ...toEventSpanAttributes(event), 'colonnade.service': service };
+  return withSpan(
     `publish ${event.type}`,
     { kind: 'producer', traceparent: undefined, ...parent, attributes },
     () => {
-      const trace = currentTrace() ?? parent;
+      const trace = getCurrentTrace() ?? parent;
       // The short form gets its attributes only on delivery, because the hook-runner of 0.1.0 would reject them.
       const shouldAddTrace = 'specversion' in event && !('traceparent' in event);
       return store({ ...incoming, trace, event: shouldAddTrace ? { ...trace, ...event } : event });
@@ -32,7 +32,7 @@ export function inPublishSpan<T>(
 /** An event's own trace wins over its request's, because a batch or a relay carries events from many traces. */
 function findParentTrace(event: SentEvent): TraceContext | undefined {
   const eventTrace = readTraceContext(event);
-  return eventTrace === undefined || eventTrace.traceparent.split('-')[1] === currentTraceId()
-    ? currentTrace()
+  return eventTrace === undefined || eventTrace.traceparent.split('-')[1] === getCurrentTraceId()
+    ? getCurrentTrace()
     : eventTrace;
 }

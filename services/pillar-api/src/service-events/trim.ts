@@ -1,8 +1,8 @@
 import type { Bus, StreamSpace } from '@colonnade/bus';
-import { eventNameOf, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@colonnade/contracts';
+import { parseEventSubject, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@colonnade/contracts';
 
 /** A consumer of service events: either the hooks or a subscriber's inbox. */
-export type Reader = {
+export type EventReader = {
   /** The explanation that a publisher gets if this reader is the slowest. */
   why: string;
   /** Returns the sequence number up to which the reader no longer needs this service's events. */
@@ -13,17 +13,17 @@ export type Reader = {
 const MAX_TRIM_FRACTION = 1 / 8;
 
 /** The number of events that each service has in the stream. */
-export function countByService({ subjects }: Pick<StreamSpace, 'subjects'>): Map<string, number> {
+export function countEventsByService({ subjects }: Pick<StreamSpace, 'subjects'>): Map<string, number> {
   const counts = new Map<string, number>();
   for (const [subject, count] of Object.entries(subjects)) {
-    const { service = '' } = eventNameOf(subject);
+    const { service = '' } = parseEventSubject(subject);
     counts.set(service, (counts.get(service) ?? 0) + count);
   }
   return counts;
 }
 
 /** The reader that is furthest behind with a service's events. */
-export function slowestReader<R extends Pick<Reader, 'handledUntil'>>(
+export function findSlowestReader<R extends Pick<EventReader, 'handledUntil'>>(
   readers: readonly R[],
   service: string,
 ): R | undefined {
@@ -37,20 +37,23 @@ export function slowestReader<R extends Pick<Reader, 'handledUntil'>>(
  * @returns whether any events were removed
  * @throws ColonnadeError see `trimStream`
  */
-export async function trimHandled(
+export async function trimHandledEvents(
   bus: Pick<Bus, 'readStream' | 'trimStream'>,
   space: StreamSpace,
-  readers: readonly Reader[],
+  readers: readonly EventReader[],
 ): Promise<boolean> {
   const services = await Promise.all(
-    Array.from(countByService(space).keys(), async (service) => {
+    Array.from(countEventsByService(space).keys(), async (service) => {
       const subject = serviceEventSubject(service, '>');
       const [oldest] = await bus.readStream(SERVICE_EVENTS_STREAM, {
         from: { afterSeq: 0 },
         limit: 1,
         subject,
       });
-      const handled = Math.min(space.lastSeq, slowestReader(readers, service)?.handledUntil(service) ?? 0);
+      const handled = Math.min(
+        space.lastSeq,
+        findSlowestReader(readers, service)?.handledUntil(service) ?? 0,
+      );
       return { subject, handled, oldest: oldest?.seq ?? Number.POSITIVE_INFINITY };
     }),
   );

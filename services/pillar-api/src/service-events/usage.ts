@@ -1,17 +1,17 @@
 import type { Bus, DurableMessage, StoredMessage, StreamSpace } from '@colonnade/bus';
-import { eventNameOf, LIMITS, SERVICE_EVENTS_STREAM, traceOfHeaders } from '@colonnade/contracts';
-import { countByService } from './trim.ts';
+import { LIMITS, parseEventSubject, readTraceFromHeaders, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
+import { countEventsByService } from './trim.ts';
 
 /** An allowance for an event's headers and the server's own record. */
 const OVERHEAD_BYTES = 128;
 /** Reading a large stream takes minutes, so one measurement reads for only this long and estimates the rest. */
 const READ_BUDGET_MS = 250;
 
-export type Usage = { byService: Map<string, number>; isComplete: boolean };
+export type StreamUsage = { byService: Map<string, number>; isComplete: boolean };
 
 /** Estimates the space that an event takes up in the stream. */
-export function bytesOf(message: StoredMessage | DurableMessage): number {
-  const trace = 'msgId' in message ? message.headers : traceOfHeaders(message.headers);
+export function estimateEventBytes(message: StoredMessage | DurableMessage): number {
+  const trace = 'msgId' in message ? message.headers : readTraceFromHeaders(message.headers);
   const headers = Object.entries(trace ?? {}).map(([name, value]) => `${name}: ${value}\r\n`);
   return message.subject.length + headers.join('').length + message.payload.length + OVERHEAD_BYTES;
 }
@@ -24,7 +24,7 @@ export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
   const sizes = new Map<string, number[]>();
   let cursor = { seq: 0, createdMs: 0 };
   /** @throws ColonnadeError `unavailable`, `bus_unavailable` */
-  return async (space: StreamSpace): Promise<Usage> => {
+  return async (space: StreamSpace): Promise<StreamUsage> => {
     if (space.createdMs !== cursor.createdMs || space.lastSeq < cursor.seq) {
       sizes.clear();
       cursor = { seq: 0, createdMs: space.createdMs };
@@ -34,13 +34,13 @@ export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
       const range = { from: { afterSeq: cursor.seq }, limit: LIMITS.pageRows };
       const page = await bus.readStream(SERVICE_EVENTS_STREAM, range);
       for (const message of page.filter(({ seq }) => seq <= space.lastSeq)) {
-        const { service = '' } = eventNameOf(message.subject);
+        const { service = '' } = parseEventSubject(message.subject);
         if (!sizes.has(service)) sizes.set(service, []);
-        sizes.get(service)?.push(bytesOf(message));
+        sizes.get(service)?.push(estimateEventBytes(message));
       }
       cursor.seq = Math.min(page.at(-1)?.seq ?? space.lastSeq, space.lastSeq);
     }
-    const counts = countByService(space);
+    const counts = countEventsByService(space);
     for (const [service, eventSizes] of sizes)
       eventSizes.splice(0, eventSizes.length - (counts.get(service) ?? 0));
     const streamMean = space.bytes / sum([...counts.values()]);

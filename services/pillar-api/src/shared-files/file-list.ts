@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, decode, encode, int, LIMITS, zValue } from '@colonnade/contracts';
-import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { z } from 'zod';
 
 /**
@@ -11,7 +11,7 @@ import { z } from 'zod';
  */
 
 type Stream = Bus['sharedFiles'];
-export type Minion = { master: string; id: string };
+export type MinionAddress = { master: string; id: string };
 
 const zSharedFile = z.object({
   id: z.string(),
@@ -33,8 +33,8 @@ const MAX_ATTEMPTS = 10;
 const BACKOFF: Backoff = { firstMs: 10, maxMs: 160, jitter: [0, 1] };
 
 /** Returns a source's unexpired files. */
-export async function readFiles(stream: Stream, source: Minion): Promise<SharedFile[]> {
-  return (await readList(stream, source)).files.filter(isLive);
+export async function readSharedFiles(stream: Stream, source: MinionAddress): Promise<SharedFile[]> {
+  return (await readList(stream, source)).files.filter(isUnexpired);
 }
 
 /**
@@ -42,9 +42,9 @@ export async function readFiles(stream: Stream, source: Minion): Promise<SharedF
  * @param change may run several times, and also receives expired files whose signature could still be replayed
  * @throws ColonnadeError `overloaded`, or whatever `change` throws
  */
-export async function changeFiles(
+export async function updateSharedFiles(
   stream: Stream,
-  source: Minion,
+  source: MinionAddress,
   change: (files: SharedFile[]) => SharedFile[],
 ): Promise<void> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
@@ -63,12 +63,12 @@ export async function changeFiles(
       await Promise.allSettled(removedFiles.map((file) => freePieces(stream, file)));
       return;
     }
-    await sleep(backoffMs(attempt + 1, BACKOFF));
+    await sleep(computeBackoffMs(attempt + 1, BACKOFF));
   }
   throw new ColonnadeError('overloaded', 'this minion is sharing too many files at once: try again');
 }
 
-async function readList(stream: Stream, source: Minion) {
+async function readList(stream: Stream, source: MinionAddress) {
   const entry = await stream.get(getListKey(source));
   const files = entry === undefined ? [] : decode(zSharedFiles, entry.data);
   return { seq: entry?.seq ?? 0, files: files.filter((file) => getRetentionEndMs(file) > Date.now()) };
@@ -80,7 +80,7 @@ async function freePieces(stream: Stream, { id }: SharedFile): Promise<void> {
   await Promise.all(pieceIndexes.map((index) => stream.put(`piece.${id}.${index}`, new Uint8Array(), 0)));
 }
 
-export function isLive({ expiresAtMs }: SharedFile): boolean {
+export function isUnexpired({ expiresAtMs }: SharedFile): boolean {
   return expiresAtMs > Date.now();
 }
 
@@ -93,6 +93,6 @@ function getRetentionEndMs({ expiresAtMs, signedAtMs }: SharedFile): number {
   return Math.max(expiresAtMs, signedAtMs + LIMITS.sharedFileSignatureMs);
 }
 
-function getListKey({ master, id }: Minion): string {
+function getListKey({ master, id }: MinionAddress): string {
   return `list.${hash('sha256', `${master}/${id}`)}`;
 }

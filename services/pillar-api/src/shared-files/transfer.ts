@@ -1,21 +1,34 @@
 import { hash, randomBytes, randomUUID } from 'node:crypto';
 import type { Bus } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type FileOffer,
+  formatQuantity,
   LIMITS,
   minionTarget,
-  quantity,
-  type WantedFile,
+  type SharedFileRequest,
 } from '@colonnade/contracts';
 import type { ValueObject } from '@colonnade/value';
 import type { Kms } from '../kms/kms.ts';
-import { toWire } from '../kms/kms-check.ts';
-import { changeFiles, isLive, isSameFile, type Minion, readFiles, type SharedFile } from './file-list.ts';
+import { toWireContext } from '../kms/kms-check.ts';
+import {
+  isSameFile,
+  isUnexpired,
+  type MinionAddress,
+  readSharedFiles,
+  type SharedFile,
+  updateSharedFiles,
+} from './file-list.ts';
 
 /** A request that a master makes on behalf of one of its minions. `token` is the master's identity token. */
-export type Transfer = { stream: Bus['sharedFiles']; kms: Kms; call: Call; minion: Minion; token: string };
+export type TransferContext = {
+  stream: Bus['sharedFiles'];
+  kms: Kms;
+  call: CallContext;
+  minion: MinionAddress;
+  token: string;
+};
 
 /** Bytes that AES-GCM adds to a piece. */
 const TAG_BYTES = 16;
@@ -27,8 +40,8 @@ const TAG_BYTES = 16;
  * @throws ColonnadeError `unprocessable` (expired) | `conflict` (replayed, or over the quota)
  */
 export async function beginUpload(
-  { stream, kms, call, minion }: Transfer,
-  target: Minion,
+  { stream, kms, call, minion }: TransferContext,
+  target: MinionAddress,
   { name, size, fingerprint, ttl_s, signed_at_ms: signedAtMs }: FileOffer,
 ): Promise<{ file: SharedFile; key?: string }> {
   const ttlMs = ttl_s * 1000;
@@ -43,7 +56,7 @@ export async function beginUpload(
   };
   if (Math.abs(Date.now() - signedAtMs) > LIMITS.sharedFileSignatureMs || draft.expiresAtMs <= Date.now())
     throw new ColonnadeError('unprocessable', "the request has expired: check the minion's clock");
-  const existingFile = (await readFiles(stream, minion)).find(
+  const existingFile = (await readSharedFiles(stream, minion)).find(
     (candidate) => isSameFile(candidate, draft) && isFinished(candidate),
   );
   const isSame =
@@ -52,7 +65,7 @@ export async function beginUpload(
   const file = { ...draft, key: await kms.seal(buildKeyContext(minion, draft), key, call) };
   const isFresh = isSame && existingFile.expiresAtMs - Date.now() > ttlMs / 2;
   if (isFresh && getKid(existingFile) === getKid(file)) return { file: existingFile };
-  await changeFiles(stream, minion, (files) => {
+  await updateSharedFiles(stream, minion, (files) => {
     if (files.some((candidate) => isSameFile(candidate, file) && candidate.signedAtMs >= signedAtMs))
       throw new ColonnadeError('conflict', 'the request was replayed, or is older than the stored file');
     const others = files.filter((candidate) => !isSameFile(candidate, file));
@@ -68,7 +81,7 @@ export async function beginUpload(
 }
 
 function checkQuota(files: readonly SharedFile[]): void {
-  const bytes = files.filter(isLive).reduce((sum, { size }) => sum + size, 0);
+  const bytes = files.filter(isUnexpired).reduce((sum, { size }) => sum + size, 0);
   if (files.length <= LIMITS.sharedFilesPerMinion && bytes <= LIMITS.sharedFilesPerMinionBytes) return;
   const quota = `${LIMITS.sharedFilesPerMinion} files and ${LIMITS.sharedFilesPerMinionBytes / 2 ** 20} MiB`;
   throw new ColonnadeError('conflict', `a minion can share at most ${quota}: wait until some expire`);
@@ -76,12 +89,12 @@ function checkQuota(files: readonly SharedFile[]): void {
 
 /** Stores a piece of the minion's own upload. @throws ColonnadeError `not_found` | `unprocessable` (wrong size) */
 export async function putPiece(
-  { stream, minion }: Transfer,
+  { stream, minion }: TransferContext,
   id: string,
   index: number,
   data: Buffer,
 ): Promise<void> {
-  const { size, expiresAtMs } = findUpload(await readFiles(stream, minion), id);
+  const { size, expiresAtMs } = findUpload(await readSharedFiles(stream, minion), id);
   const expected = Math.min(LIMITS.sharedFilePieceBytes, size - index * LIMITS.sharedFilePieceBytes);
   if (expected <= 0 || data.length !== expected + TAG_BYTES)
     throw new ColonnadeError('unprocessable', `piece ${index} does not match the size of the file`);
@@ -89,15 +102,19 @@ export async function putPiece(
 }
 
 /** Makes an upload readable. @throws ColonnadeError `not_found` | `unprocessable` (pieces are missing) */
-export async function finishUpload({ stream, minion }: Transfer, id: string, mac: string): Promise<void> {
+export async function finishUpload(
+  { stream, minion }: TransferContext,
+  id: string,
+  mac: string,
+): Promise<void> {
   const { length: storedPieces } = await stream.list(`piece.${id}`);
-  await changeFiles(stream, minion, (files) => {
+  await updateSharedFiles(stream, minion, (files) => {
     const file = findUpload(files, id);
     const pieces = Math.ceil(file.size / LIMITS.sharedFilePieceBytes);
     if (storedPieces < pieces)
       throw new ColonnadeError(
         'unprocessable',
-        `the file is truncated: ${storedPieces} of ${quantity(pieces, 'piece')} arrived`,
+        `the file is truncated: ${storedPieces} of ${formatQuantity(pieces, 'piece')} arrived`,
       );
     return [...files.filter((candidate) => !isSameFile(candidate, file)), { ...file, mac }];
   });
@@ -108,10 +125,10 @@ export async function finishUpload({ stream, minion }: Transfer, id: string, mac
  * the master.
  * @throws ColonnadeError `not_found`
  */
-export async function openFile(transfer: Transfer, request: WantedFile) {
+export async function openSharedFile(transfer: TransferContext, request: SharedFileRequest) {
   const { kms, token, call } = transfer;
   const { source, file } = await findSharedFile(transfer, request);
-  const items = [{ context: toWire(buildKeyContext(source, file)), enc: file.key }];
+  const items = [{ context: toWireContext(buildKeyContext(source, file)), enc: file.key }];
   const [decryptedKey] = (await kms.openForWorkload({ token, items }, call)).items;
   if (decryptedKey?.ok)
     return { id: file.id, size: file.size, mac: file.mac, key: String(decryptedKey.result) };
@@ -124,8 +141,8 @@ export async function openFile(transfer: Transfer, request: WantedFile) {
  * @throws ColonnadeError `not_found`
  */
 export async function readPiece(
-  transfer: Transfer,
-  request: WantedFile,
+  transfer: TransferContext,
+  request: SharedFileRequest,
   id: string,
   index: number,
 ): Promise<Buffer> {
@@ -135,16 +152,18 @@ export async function readPiece(
   throw new ColonnadeError('not_found', 'there is no such piece; if the file was just replaced, try again');
 }
 
-async function findSharedFile({ stream, minion: target }: Transfer, request: WantedFile) {
+async function findSharedFile({ stream, minion: target }: TransferContext, request: SharedFileRequest) {
   const source = { master: request.source_master ?? target.master, id: request.source };
-  const files = (await readFiles(stream, source)).filter(isFinished);
+  const files = (await readSharedFiles(stream, source)).filter(isFinished);
   const file = files.find((candidate) => isSameFile(candidate, { target, name: request.name }));
   if (file !== undefined) return { source, file };
   throw new ColonnadeError('not_found', 'the source shares no such file with this minion, or it has expired');
 }
 
 function findUpload(files: readonly SharedFile[], id: string): SharedFile {
-  const file = files.find((candidate) => candidate.id === id && isLive(candidate) && !isFinished(candidate));
+  const file = files.find(
+    (candidate) => candidate.id === id && isUnexpired(candidate) && !isFinished(candidate),
+  );
   if (file !== undefined) return file;
   throw new ColonnadeError(
     'not_found',
@@ -164,7 +183,7 @@ function isFinished(file: SharedFile): file is SharedFile & { mac: string } {
  * Binds a file's key to its target, source, name and expiry, so that tampering with the stream cannot make the key
  * decrypt for another file.
  */
-function buildKeyContext(source: Minion, { target, name, expiresAtMs }: Omit<SharedFile, 'key'>) {
+function buildKeyContext(source: MinionAddress, { target, name, expiresAtMs }: Omit<SharedFile, 'key'>) {
   const digest = hash('sha256', [source.master, source.id, name, expiresAtMs].join('/'));
   return { ...minionTarget(target.id, target.master), name: `sharedfile/${digest}` };
 }

@@ -1,11 +1,11 @@
 import type { Inbox } from '@colonnade/bus';
-import { type Progress, parseProgress, type Stretch } from './position.ts';
-import type { Source, Subscriber } from './subscriber.ts';
+import { type BacklogRange, type InboxProgress, parseProgress } from './position.ts';
+import type { SourceStream, Subscriber } from './subscriber.ts';
 
 type BookmarkMove = {
   seq: number;
   atMs: number;
-  stretches?: Stretch[];
+  stretches?: BacklogRange[];
   /** The part of the stream's capacity that the move passes. Without it, the move is due to be stored at once. */
   share?: number | undefined;
   hasDelivered?: boolean;
@@ -16,8 +16,8 @@ type BookmarkMove = {
  * trusts only the stored copy, so after a crash the next feed can read the same events again.
  */
 export type Bookmark = {
-  progress: Progress;
-  move(source: Source, to: BookmarkMove): void;
+  progress: InboxProgress;
+  move(source: SourceStream, to: BookmarkMove): void;
   /** Whether the stored copy is so far behind that it gets in the way of trimming. */
   isFarAhead(): boolean;
   /** Makes any unstored progress due at once. */

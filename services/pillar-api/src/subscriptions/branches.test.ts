@@ -2,11 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import type { OutboxRow } from '@colonnade/estate-store';
-import { collectionEvent } from '../estate/estate-events.ts';
-import { readBranches } from './branches.ts';
+import { buildCollectionEvent } from '../estate/estate-events.ts';
+import { readBranchLookup } from './branches.ts';
 
 const deletion = {
-  ...collectionEvent('collection.deleted', { id: 'shop', name: 'shop', parentId: 'web', owner: 'admin' }),
+  ...buildCollectionEvent('collection.deleted', {
+    id: 'shop',
+    name: 'shop',
+    parentId: 'web',
+    owner: 'admin',
+  }),
   tick: 9,
   index: 0,
   timeMs: 0,
@@ -14,7 +19,7 @@ const deletion = {
 
 function readBranchesWithOutbox(rows: readonly OutboxRow[]) {
   const store = { listCollections: async () => [], readOutbox: async () => rows };
-  return readBranches({ store, bus: { readStream: async () => [] } }, 0);
+  return readBranchLookup({ store, bus: { readStream: async () => [] } }, 0);
 }
 
 test('a deletion counts while it is still in the outbox, and only for earlier events', async () => {

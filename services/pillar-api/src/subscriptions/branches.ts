@@ -9,9 +9,9 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import type { BranchOf } from './select.ts';
+import type { BranchLookup } from './select.ts';
 
-export type BranchParts = {
+export type BranchDeps = {
   bus: Pick<Bus, 'readStream'>;
   store: Pick<EstateStore, 'listCollections' | 'readOutbox'>;
 };
@@ -29,7 +29,7 @@ const zParents = EVENT_DATA['collection.updated'].pick({ id: true, parent_id: tr
  * @throws ColonnadeError `bus_unavailable`, `unavailable`. The returned function throws `unavailable` while a long
  * outbox may hide a deletion
  */
-export async function readBranches({ bus, store }: BranchParts, afterSeq: number): Promise<BranchOf> {
+export async function readBranchLookup({ bus, store }: BranchDeps, afterSeq: number): Promise<BranchLookup> {
   // Changes flow from the store through the outbox into the stream, so reading in this order misses none.
   const collections = await store.listCollections();
   const outbox = await store.readOutbox(LIMITS.pageRows);
@@ -58,7 +58,7 @@ export async function readBranches({ bus, store }: BranchParts, afterSeq: number
 }
 
 async function* readPastPositions(
-  bus: BranchParts['bus'],
+  bus: BranchDeps['bus'],
   type: (typeof POSITION_EVENT_TYPES)[number],
   startSeq: number,
 ) {

@@ -1,15 +1,15 @@
 import type { Exchange, Inbox } from '@colonnade/bus';
 import type { EstateStore } from '@colonnade/estate-store';
-import { type NextRound, type Round, runTogether } from '@colonnade/service-kit/jobs';
-import { type FeedParts, openFeed } from './feed.ts';
-import { type Fill, rereadFill } from './inbox-room.ts';
-import { openPush, type PushParts } from './push.ts';
+import { type JobRound, type NextRound, runJobsTogether } from '@colonnade/service-kit/jobs';
+import { type FeedDeps, openFeed } from './feed.ts';
+import { type InboxUsage, rereadInboxUsage } from './inbox-room.ts';
+import { openWebhookPush, type WebhookPushDeps } from './push.ts';
 import type { RosterStore } from './roster.ts';
-import type { Scan } from './scan.ts';
-import { type Subscriber, subscriberOf } from './subscriber.ts';
+import type { StreamScanner } from './scan.ts';
+import { type Subscriber, toSubscriber } from './subscriber.ts';
 
-export type DeliveryParts = FeedParts &
-  PushParts & {
+export type DeliveryDeps = FeedDeps &
+  WebhookPushDeps & {
     store: RosterStore & Pick<EstateStore, 'getService'>;
     exchange: Exchange;
   };
@@ -24,16 +24,16 @@ const SWEEP_REPEAT_MS = 1000;
  * @throws any error from the exchange
  */
 export async function serveSubscriber(
-  deps: DeliveryParts & { scan: Scan },
+  deps: DeliveryDeps & { scan: StreamScanner },
   subscriber: Subscriber,
-  round: Round,
+  round: JobRound,
 ): Promise<NextRound> {
   const { exchange, scan, store, telemetry } = deps;
   const { service, id, wants } = subscriber;
   const inbox = exchange.inboxOf(service);
   // The roster can be a second behind, and preparing the inbox of an ended subscription would delete its successor's.
   const record = await store.getService(service);
-  if (record === undefined || subscriberOf(record)?.id !== id) return;
+  if (record === undefined || toSubscriber(record)?.id !== id) return;
   round.checkLease();
   await inbox.prepare(id);
   using listeners = new DisposableStack();
@@ -43,16 +43,16 @@ export async function serveSubscriber(
   const usage = await inbox.readFill();
   if (usage.subscription !== id) return;
   const push =
-    wants.webhook === undefined ? undefined : await openPush(deps, subscriber, wants.webhook, inbox);
+    wants.webhook === undefined ? undefined : await openWebhookPush(deps, subscriber, wants.webhook, inbox);
   const feed = await openFeed(deps, subscriber, { inbox, fill: usage }, { ...round, signal });
   const sweep = createSweep(inbox, usage, (count) => telemetry.deadLettered(service, count));
   const jobs = {
     fillInbox: { run: feed.fill },
     moveDeadLetters: { run: sweep.run },
-    postToWebhook: { run: (jobRound: Round) => push?.post(jobRound.signal) },
+    postToWebhook: { run: (jobRound: JobRound) => push?.post(jobRound.signal) },
   };
   telemetry.serving(service);
-  await runTogether(jobs, signal, ({ fillInbox, moveDeadLetters }) => {
+  await runJobsTogether(jobs, signal, ({ fillInbox, moveDeadLetters }) => {
     listeners.use(scan.listen((source, summary) => feed.notice(source, summary) && fillInbox.wake()));
     listeners.use(inbox.watch(() => sweep.expect() && moveDeadLetters.wake()));
   });
@@ -66,7 +66,7 @@ export async function serveSubscriber(
 }
 
 /** Turns events that have used up their attempts into dead letters, and fails if the inbox was replaced. */
-function createSweep(inbox: Inbox, usage: Fill, report: (count: number) => void) {
+function createSweep(inbox: Inbox, usage: InboxUsage, report: (count: number) => void) {
   // It takes two sweeps to find an event whose advisory was lost.
   let remainingSweeps = 2;
   return {
@@ -80,7 +80,7 @@ function createSweep(inbox: Inbox, usage: Fill, report: (count: number) => void)
       return isIdle;
     },
     async run(): Promise<NextRound> {
-      await rereadFill(inbox, usage);
+      await rereadInboxUsage(inbox, usage);
       const count = await inbox.deadLetterExhausted();
       if (count > 0) report(count);
       remainingSweeps = Math.max(remainingSweeps - 1, count > 0 ? 1 : 0);

@@ -5,11 +5,11 @@ import {
   type Exchange,
   type ExchangeClient,
   type Inbox,
-  type StreamEnds,
+  type StreamBounds,
 } from '@colonnade/bus';
 import {
   ColonnadeError,
-  HOST_KEY,
+  HOST_KEY_PATTERN,
   type Subscription,
   startCall,
   toColonnadeError,
@@ -17,29 +17,29 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Health, Logger } from '@colonnade/service-kit';
-import type { Fitness } from '@colonnade/service-kit/fitness';
+import type { FitnessMonitor } from '@colonnade/service-kit/fitness';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
-import { noteAcceptedKey, rateKeyOfHost } from '../http/key-rates.ts';
+import { getHostRateKey, recordAcceptedKey } from '../http/key-rates.ts';
 import type { Kms } from '../kms/kms.ts';
-import { createIntake } from '../service-events/intake.ts';
-import { type IntakeParts, intakeSteps } from '../service-events/over-nats.ts';
-import type { Events } from '../telemetry.ts';
-import type { DeliveryParts } from './deliver.ts';
+import { createEventIntake } from '../service-events/intake.ts';
+import { createIntakeSteps, type IntakeDeps } from '../service-events/over-nats.ts';
+import type { Telemetry } from '../telemetry.ts';
+import type { DeliveryDeps } from './deliver.ts';
 import { readInboxReaders } from './readers.ts';
 import { trackReadyInboxes } from './ready-inboxes.ts';
 import type { ExchangeConfig } from './settings.ts';
-import { type Subscriber, subscriptionText } from './subscriber.ts';
-import { checkWebhook, webhookSecret } from './webhook.ts';
+import { type Subscriber, serializeSubscription } from './subscriber.ts';
+import { checkWebhook, deriveWebhookSecret } from './webhook.ts';
 
-type ExchangeDeps = IntakeParts & {
+type ExchangeDeps = IntakeDeps & {
   store: EstateStore;
   bus: Bus;
   kms: Kms;
   rates: RateLimiter;
-  events: Events;
+  events: Telemetry;
   health: Health;
-  fitness: Fitness;
+  fitness: FitnessMonitor;
   logger: Logger;
 };
 
@@ -51,7 +51,7 @@ export type Subscriptions = ReturnType<typeof createSubscriptions>;
 
 const LOGIN_BUDGET_MS = 4000;
 const FINAL_WRITES_TIMEOUT_MS = 2000;
-export const ADD_EXCHANGE =
+export const ADD_EXCHANGE_ADVICE =
   'set "exchange: true" in colonnade.yaml, or set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api';
 
 /**
@@ -62,10 +62,10 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
   const access = readAccess(config);
   const connection: ExchangeConnection = {};
   const useInbox = trackReadyInboxes();
-  const intake = createIntake(intakeSteps(deps, config.requestBudgetMs));
+  const intake = createEventIntake(createIntakeSteps(deps, config.requestBudgetMs));
   const requireAccess = () => {
     if (access !== undefined) return access;
-    throw new ColonnadeError('conflict', `subscriptions need an exchange: ${ADD_EXCHANGE}`);
+    throw new ColonnadeError('conflict', `subscriptions need an exchange: ${ADD_EXCHANGE_ADVICE}`);
   };
   // The check sends nothing, so that a hung exchange cannot delay pillar-api's probes.
   if (access) deps.health.addCheck('exchange', () => void requireConnected(connection), { isOptional: true });
@@ -90,7 +90,7 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
       if (connection.exchange?.isConnected()) connection.exchange.heartbeat();
     },
     /** Returns the dependencies of event delivery, or undefined before the first connection. */
-    deliveryParts(): DeliveryParts | undefined {
+    deliveryParts(): DeliveryDeps | undefined {
       const { exchange } = connection;
       if (access === undefined || exchange === undefined) return undefined;
       const { store, bus, events } = deps;
@@ -109,7 +109,7 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
      * Reads each subscriber's position in the service event stream.
      * @throws ColonnadeError `unavailable`
      */
-    readReaders: (ends: StreamEnds) =>
+    readReaders: (ends: StreamBounds) =>
       readInboxReaders(
         deps.store,
         connection.exchange?.isConnected() ? connection.exchange : undefined,
@@ -124,7 +124,7 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
     async plan(subscription: Subscription, previous?: Subscriber): Promise<string> {
       requireAccess();
       if (subscription.webhook !== undefined) checkWebhook(subscription.webhook, config.webhookOrigins);
-      return await subscriptionText(deps.bus, subscription, previous);
+      return await serializeSubscription(deps.bus, subscription, previous);
     },
     /**
      * Runs `work` on a subscriber's inbox, creating the inbox if necessary.
@@ -140,7 +140,7 @@ export function createSubscriptions(config: ExchangeConfig, deps: ExchangeDeps) 
       return delivering;
     },
     secretOf: (subscriber: Subscriber) =>
-      `whsec_${webhookSecret(requireAccess().key, subscriber).toString('base64')}`,
+      `whsec_${deriveWebhookSecret(requireAccess().key, subscriber).toString('base64')}`,
     async [Symbol.asyncDispose]() {
       await using exchange = await connection.connecting?.catch(() => undefined);
       const delivered = Promise.race([
@@ -199,14 +199,14 @@ async function authenticateClient(
   key: string,
   address: string,
 ): Promise<ExchangeClient | undefined> {
-  const [, enrolment] = HOST_KEY.exec(key) ?? [];
+  const [, enrolment] = HOST_KEY_PATTERN.exec(key) ?? [];
   if (enrolment === undefined || !zServiceName.safeParse(service).success) return undefined;
   try {
     if (!(await store.getService(service))?.enrolmentIds.includes(enrolment)) return undefined;
-    if (!rates.take(rateKeyOfHost(rates, key, address)).allowed)
+    if (!rates.take(getHostRateKey(rates, key, address)).allowed)
       throw new ColonnadeError('rate_limited', 'too many logins: see REQUESTS_PER_MINUTE');
     const { workload } = await kms.useHostKey(key, startCall(LOGIN_BUDGET_MS));
-    noteAcceptedKey(rates, key);
+    recordAcceptedKey(rates, key);
     return workload.kind === 'service' && workload.service === service ? { service, enrolment } : undefined;
   } catch (error) {
     events.delivery.loginRefused(service, toColonnadeError(error).message);

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Inbox, StoredMessage } from '@colonnade/bus';
 import { SERVICE_EVENTS_STREAM as SOURCE, serviceEventSubject } from '@colonnade/contracts';
-import { type FeedParts, openFeed } from './feed.ts';
+import { type FeedDeps, openFeed } from './feed.ts';
 import type { PageBus } from './pages.ts';
-import { createScan } from './scan.ts';
-import { SOURCES, type Subscriber } from './subscriber.ts';
+import { createStreamScanner } from './scan.ts';
+import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
 
 /** Opens a feed for `shop:wanted` on an empty stream. The test runs the rounds of the scan and the feed itself. */
 async function openShopFeed(checkLease: () => void = () => {}) {
@@ -26,9 +26,9 @@ async function openShopFeed(checkLease: () => void = () => {}) {
     put: async (events) =>
       void received.push(...events.map(({ payload }) => JSON.parse(String(payload)).type)),
   };
-  const scan = createScan(bus, async () => {});
-  const deps = { bus, inboxEvents: 10, telemetry: { gap() {}, delivered() {} } } as unknown as FeedParts;
-  const start = Object.fromEntries(SOURCES.map((source) => [source, { seq: 0, atMs: 1 }]));
+  const scan = createStreamScanner(bus, async () => {});
+  const deps = { bus, inboxEvents: 10, telemetry: { gap() {}, delivered() {} } } as unknown as FeedDeps;
+  const start = Object.fromEntries(SOURCE_STREAMS.map((source) => [source, { seq: 0, atMs: 1 }]));
   const subscriber = {
     service: 'billing',
     id: 'one',

@@ -1,19 +1,25 @@
 import type { Inbox, StoredMessage, StreamSize } from '@colonnade/bus';
 import { LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
-import type { NextRound, Round } from '@colonnade/service-kit/jobs';
+import type { JobRound, NextRound } from '@colonnade/service-kit/jobs';
 import { pause } from '@colonnade/service-kit/scheduling';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import { openBookmark } from './bookmark.ts';
-import { type BranchParts, readBranches } from './branches.ts';
-import { type Fill, trackRoom } from './inbox-room.ts';
-import { type PageBus, readPage } from './pages.ts';
-import { countPage, DOUBT_MS, lookedUntil, looksReplaced, takePage } from './position.ts';
-import { bytesOfPage, type Run, type Scan, type Scanned } from './scan.ts';
-import { matchSubjects, selectEvents } from './select.ts';
-import { SOURCES, type Source, type Subscriber } from './subscriber.ts';
-import { tracedText, traceEnqueue } from './trace.ts';
+import { type BranchDeps, readBranchLookup } from './branches.ts';
+import { type InboxUsage, trackInboxCapacity } from './inbox-room.ts';
+import { type PageBus, readStreamPage } from './pages.ts';
+import {
+  addPageToBacklog,
+  CLUSTER_SKEW_MS,
+  getLastScannedSeq,
+  isStreamLikelyReplaced,
+  subtractPageFromBacklog,
+} from './position.ts';
+import { estimatePageBytes, type PageSummary, type ScannedStream, type StreamScanner } from './scan.ts';
+import { createSubjectMatcher, selectEvents } from './select.ts';
+import { SOURCE_STREAMS, type SourceStream, type Subscriber } from './subscriber.ts';
+import { serializeWithTrace, traceEnqueue } from './trace.ts';
 
-export type FeedParts = BranchParts & {
+export type FeedDeps = BranchDeps & {
   bus: PageBus;
   telemetry: DeliveryTelemetry;
   /** The maximum number of events and dead letters in one inbox. */
@@ -25,7 +31,7 @@ type Feed = {
    * Moves past a run that has nothing for this subscriber, without any I/O.
    * @returns whether the job must be woken
    */
-  notice(source: Source, summary: Run | undefined): boolean;
+  notice(source: SourceStream, summary: PageSummary | undefined): boolean;
   /** Runs one round of the job, which copies a page of each stream. */
   fill(): Promise<NextRound>;
   /** Stores the position, after the job has stopped. */
@@ -41,33 +47,33 @@ const RETRY_MS = 100;
  * @param round its signal must abort before the scan passes a change of the subscription
  */
 export async function openFeed(
-  { bus, store, scan, telemetry, inboxEvents }: FeedParts & { scan: Pick<Scan, 'scanned'> },
+  { bus, store, scan, telemetry, inboxEvents }: FeedDeps & { scan: Pick<StreamScanner, 'scanned'> },
   subscriber: Subscriber,
-  { inbox, fill }: { inbox: Inbox; fill: Fill },
-  { signal, checkLease }: Round,
+  { inbox, fill }: { inbox: Inbox; fill: InboxUsage },
+  { signal, checkLease }: JobRound,
 ): Promise<Feed> {
   const { service, id, wants } = subscriber;
   const bookmark = await openBookmark(inbox, subscriber, fill.incarnation);
   const { progress } = bookmark;
   const { position, backlog } = progress;
-  const inboxCapacity = trackRoom(inbox, fill, inboxEvents);
-  const matches = matchSubjects(wants.events);
-  const isWanted = (source: Source) =>
+  const inboxCapacity = trackInboxCapacity(inbox, fill, inboxEvents);
+  const matches = createSubjectMatcher(wants.events);
+  const isWanted = (source: SourceStream) =>
     wants.events.some((pattern) => pattern.includes(':') === (source === SERVICE_EVENTS_STREAM));
-  const isBehind = (source: Source) => position[source].seq < (scan.scanned(source)?.ends.lastSeq ?? 0);
+  const isBehind = (source: SourceStream) => position[source].seq < (scan.scanned(source)?.ends.lastSeq ?? 0);
 
-  const select = async (source: Source, page: readonly StoredMessage[]) => {
+  const select = async (source: SourceStream, page: readonly StoredMessage[]) => {
     const matching = page.filter(({ subject }) => matches(subject));
     if (matching.length === 0) return [];
     const needsTree = wants.scope?.collections !== undefined && source !== SERVICE_EVENTS_STREAM;
-    const getBranch = needsTree ? await readBranches({ bus, store }, position[source].seq) : () => [];
+    const getBranch = needsTree ? await readBranchLookup({ bus, store }, position[source].seq) : () => [];
     return selectEvents(wants, matching, getBranch).map(({ message, event }) => ({
       id: `${source}.${message.seq}.${message.storedAtMs}`,
-      payload: tracedText(event, message),
+      payload: serializeWithTrace(event, message),
     }));
   };
   const enqueue = async (
-    source: Source,
+    source: SourceStream,
     missed: number | null,
     events: { id: string; payload: string }[],
   ) => {
@@ -82,16 +88,16 @@ export async function openFeed(
     inboxCapacity.use(batch);
     telemetry.delivered(service, events.length);
   };
-  const countAhead = async (source: Source, { ends, pages }: Scanned) => {
-    const afterSeq = lookedUntil(progress, source);
+  const countAhead = async (source: SourceStream, { ends, pages }: ScannedStream) => {
+    const afterSeq = getLastScannedSeq(progress, source);
     const { page, untilSeq } = await pages.read({ afterSeq, endSeq: ends.lastSeq, limit: LIMITS.pageRows });
     if (untilSeq === afterSeq) return false;
-    const ranges = countPage(backlog[source] ?? [], wants.events, page, { afterSeq, untilSeq });
+    const ranges = addPageToBacklog(backlog[source] ?? [], wants.events, page, { afterSeq, untilSeq });
     const seq = ranges.length > 0 ? position[source].seq : untilSeq;
     bookmark.move(source, { seq, atMs: ends.createdMs, stretches: ranges });
     return true;
   };
-  const copy = async (source: Source, { ends, pages }: Scanned, freeSlots: number) => {
+  const copy = async (source: SourceStream, { ends, pages }: ScannedStream, freeSlots: number) => {
     const { seq } = position[source];
     const [first, ...rest] = backlog[source] ?? [];
     const range = {
@@ -100,10 +106,10 @@ export async function openFeed(
       limit: Math.min(freeSlots, LIMITS.pageRows),
     };
     // No other feed needs the pages of a backlog.
-    const { page, untilSeq } = await (first ? readPage(bus, source, range) : pages.read(range));
+    const { page, untilSeq } = await (first ? readStreamPage(bus, source, range) : pages.read(range));
     if (untilSeq === seq) return false;
     const { left, missed } = first
-      ? takePage([first, ...rest], page, untilSeq)
+      ? subtractPageFromBacklog([first, ...rest], page, untilSeq)
       : { left: [], missed: untilSeq - seq - page.length };
     const events = await select(source, page);
     await enqueue(source, missed, events);
@@ -112,28 +118,28 @@ export async function openFeed(
       seq: untilSeq,
       atMs: page.at(-1)?.storedAtMs ?? ends.createdMs,
       stretches: left,
-      share: isRoutine ? toCapacityShare(bytesOfPage(page), ends) : undefined,
+      share: isRoutine ? toCapacityShare(estimatePageBytes(page), ends) : undefined,
       hasDelivered: events.length > 0,
     });
     return true;
   };
-  const restartIfReplaced = async (source: Source) => {
+  const restartIfReplaced = async (source: SourceStream) => {
     // The scan may be behind the position, and so may a newly elected leader, so ask twice more.
-    if (!looksReplaced(await bus.readStreamEnds(source), progress, source)) return false;
-    await pause(DOUBT_MS, signal);
+    if (!isStreamLikelyReplaced(await bus.readStreamEnds(source), progress, source)) return false;
+    await pause(CLUSTER_SKEW_MS, signal);
     signal.throwIfAborted();
     const ends = await bus.readStreamEnds(source);
-    if (!looksReplaced(ends, progress, source)) return false;
+    if (!isStreamLikelyReplaced(ends, progress, source)) return false;
     if (isWanted(source)) await enqueue(source, null, []);
     bookmark.move(source, { seq: Math.max(0, ends.firstSeq - 1), atMs: ends.createdMs });
     return true;
   };
   /** Returns whether the feed has moved. */
-  const step = async (source: Source): Promise<boolean> => {
+  const step = async (source: SourceStream): Promise<boolean> => {
     const scanned = scan.scanned(source);
     if (scanned === undefined || signal.aborted) return false;
     const { lastSeq, createdMs } = scanned.ends;
-    if (looksReplaced(scanned.ends, progress, source)) return await restartIfReplaced(source);
+    if (isStreamLikelyReplaced(scanned.ends, progress, source)) return await restartIfReplaced(source);
     if (!isBehind(source)) return false;
     if (!isWanted(source)) {
       bookmark.move(source, { seq: lastSeq, atMs: createdMs });
@@ -151,7 +157,7 @@ export async function openFeed(
       if (signal.aborted || ends === undefined) return false;
       // The stream may have shrunk, which makes the unstored part a larger share of it.
       if (summary === undefined) bookmark.hurry();
-      if (summary === undefined || looksReplaced(ends, progress, source)) return true;
+      if (summary === undefined || isStreamLikelyReplaced(ends, progress, source)) return true;
       // A feed with a backlog polls, unless it was waiting for the scan to reach it.
       if (backlog[source]?.length) return position[source].seq >= summary.afterSeq;
       if (position[source].seq !== summary.afterSeq || summary.subjects.some(matches)) return true;
@@ -164,10 +170,10 @@ export async function openFeed(
     },
     async fill() {
       let hasMoved = false;
-      for (const source of SOURCES) hasMoved = (await step(source)) || hasMoved;
+      for (const source of SOURCE_STREAMS) hasMoved = (await step(source)) || hasMoved;
       if (signal.aborted) return;
       const dueInMs = await bookmark.storeIfDue();
-      if (!SOURCES.some(isBehind)) return { pauseMs: dueInMs };
+      if (!SOURCE_STREAMS.some(isBehind)) return { pauseMs: dueInMs };
       return hasMoved ? 'more' : { pauseMs: RETRY_MS };
     },
     async store() {
@@ -182,7 +188,7 @@ function toCapacityShare(bytes: number, { maxBytes }: StreamSize): number {
 }
 
 /** @param missed the number of lost events of any type, or null if the whole stream was replaced */
-function buildGapEvent(id: string, stream: Source, missed: number | null) {
+function buildGapEvent(id: string, stream: SourceStream, missed: number | null) {
   const event = {
     specversion: '1.0',
     id,

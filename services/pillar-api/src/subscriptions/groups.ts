@@ -1,14 +1,14 @@
 import { hash } from 'node:crypto';
-import type { LeaseTerms } from '@colonnade/service-kit/jobs';
+import type { JobLeaseOptions } from '@colonnade/service-kit/jobs';
 
 /** Releases share the groups' leases during an upgrade, so their number, names and members must not change. */
-export const GROUPS: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 7];
+export const DELIVERY_GROUPS: readonly number[] = [0, 1, 2, 3, 4, 5, 6, 7];
 
-export function groupOf(service: string): number {
-  return hash('sha256', service, 'buffer').readUInt8() % GROUPS.length;
+export function getDeliveryGroup(service: string): number {
+  return hash('sha256', service, 'buffer').readUInt8() % DELIVERY_GROUPS.length;
 }
 
-export function leaseOfGroup(deliveryLease: LeaseTerms, group: number): LeaseTerms {
+export function toGroupLease(deliveryLease: JobLeaseOptions, group: number): JobLeaseOptions {
   return { ...deliveryLease, name: `${deliveryLease.name}-${group}` };
 }
 
@@ -16,7 +16,7 @@ export function leaseOfGroup(deliveryLease: LeaseTerms, group: number): LeaseTer
  * Up to 0.5.0, the holder of the delivery lease serves every subscriber. Later releases keep such a process out by
  * holding that lease together, under one name. None of them releases it, because the others may still be delivering.
  */
-export function shareLease(deliveryLease: LeaseTerms): LeaseTerms {
+export function toSharedLease(deliveryLease: JobLeaseOptions): JobLeaseOptions {
   return {
     ...deliveryLease,
     holder: 'delivery-groups',

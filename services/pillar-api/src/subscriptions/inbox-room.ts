@@ -1,7 +1,7 @@
 import type { Inbox } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 
-export type Fill = Awaited<ReturnType<Inbox['readFill']>>;
+export type InboxUsage = Awaited<ReturnType<Inbox['readFill']>>;
 
 type InboxCapacity = {
   /**
@@ -15,24 +15,28 @@ type InboxCapacity = {
 /** Allows for the subject and headers of a stored event. */
 const OVERHEAD_BYTES = 1024;
 
-export function roomIn({ events, dead, bytes }: Fill, inboxEvents: number): number {
+export function countFreeSlots({ events, dead, bytes }: InboxUsage, inboxEvents: number): number {
   return bytes >= LIMITS.inboxBytes ? 0 : Math.max(0, inboxEvents - events - dead);
 }
 
 /** @throws Error if the inbox was replaced since `before` */
-export async function rereadFill(inbox: Inbox, before: Fill): Promise<Fill> {
+export async function rereadInboxUsage(inbox: Inbox, before: InboxUsage): Promise<InboxUsage> {
   const usage = await inbox.readFill();
   if (usage.incarnation !== before.incarnation) throw new Error('the inbox was lost');
   return usage;
 }
 
 /** Only its feed fills an inbox, so the feed can keep count, and ask the exchange only when room seems short. */
-export function trackRoom(inbox: Inbox, initialUsage: Fill, inboxEvents: number): InboxCapacity {
+export function trackInboxCapacity(
+  inbox: Inbox,
+  initialUsage: InboxUsage,
+  inboxEvents: number,
+): InboxCapacity {
   let usage = { ...initialUsage };
   return {
     async find(needed) {
-      if (roomIn(usage, inboxEvents) < needed) usage = await rereadFill(inbox, initialUsage);
-      return roomIn(usage, inboxEvents);
+      if (countFreeSlots(usage, inboxEvents) < needed) usage = await rereadInboxUsage(inbox, initialUsage);
+      return countFreeSlots(usage, inboxEvents);
     },
     use(events) {
       usage.events += events.length;

@@ -1,16 +1,16 @@
-import { type Job, type LeaseTerms, startJob, startJobs } from '@colonnade/service-kit/jobs';
-import { pause, untilAborted } from '@colonnade/service-kit/scheduling';
+import { type Job, type JobLeaseOptions, startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { pause, waitForAbort } from '@colonnade/service-kit/scheduling';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
-import { type DeliveryParts, serveSubscriber } from './deliver.ts';
-import { GROUPS, groupOf, leaseOfGroup } from './groups.ts';
-import { type Roster, watchRoster } from './roster.ts';
-import { createScan } from './scan.ts';
-import { createWorkers, type Workers } from './workers.ts';
+import { type DeliveryDeps, serveSubscriber } from './deliver.ts';
+import { DELIVERY_GROUPS, getDeliveryGroup, toGroupLease } from './groups.ts';
+import { createRosterReader, type ServiceRoster } from './roster.ts';
+import { createStreamScanner } from './scan.ts';
+import { createDeliveryWorkers, type DeliveryWorkers } from './workers.ts';
 
 /** How often a process checks which groups it should serve. */
 const REBALANCE_INTERVAL_MS = 1000;
 
-export function reportDelivery(
+export function createFailureReporters(
   telemetry: DeliveryTelemetry,
   subscriber?: string,
 ): Pick<Job, 'countFailure' | 'logFailure'> {
@@ -22,19 +22,23 @@ export function reportDelivery(
 
 /** Delivers this process's share of the events until the signal aborts. */
 export async function deliverEvents(
-  deps: DeliveryParts,
-  lease: LeaseTerms,
+  deps: DeliveryDeps,
+  lease: JobLeaseOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const { exchange, telemetry } = deps;
-  const whileConnected = { everyMs: 1000, when: () => exchange.isConnected(), ...reportDelivery(telemetry) };
-  const readRoster = watchRoster(deps.store);
-  const scan = createScan(deps.bus, async () => workers.match(await readRoster()));
-  const workers: Workers = createWorkers((subscriber, checkLease) =>
+  const whileConnected = {
+    everyMs: 1000,
+    when: () => exchange.isConnected(),
+    ...createFailureReporters(telemetry),
+  };
+  const readRoster = createRosterReader(deps.store);
+  const scan = createStreamScanner(deps.bus, async () => workers.match(await readRoster()));
+  const workers: DeliveryWorkers = createDeliveryWorkers((subscriber, checkLease) =>
     startJob({
       ...whileConnected,
       run: (round) => serveSubscriber({ ...deps, scan }, subscriber, { ...round, checkLease }),
-      ...reportDelivery(telemetry, subscriber.service),
+      ...createFailureReporters(telemetry, subscriber.service),
       flow: telemetry.flow('inbox', subscriber.service),
     }),
   );
@@ -44,7 +48,7 @@ export async function deliverEvents(
     return {
       everyMs: REBALANCE_INTERVAL_MS,
       when: isAssigned,
-      lease: leaseOfGroup(lease, group),
+      lease: toGroupLease(lease, group),
       async run(round) {
         // The subscriptions may have changed while the exchange was unreachable.
         workers.match(await readRoster());
@@ -53,13 +57,18 @@ export async function deliverEvents(
         while (isAssigned() && !round.signal.aborted)
           await pause(REBALANCE_INTERVAL_MS, round.signal, { ref: false });
       },
-      ...reportDelivery(telemetry),
+      ...createFailureReporters(telemetry),
     };
   };
   await using _jobs = startJobs(
     {
-      ...Object.fromEntries(GROUPS.map((group) => [`holdGroup${group}`, holdGroup(group)])),
-      scanStreams: { ...reportDelivery(telemetry), everyMs: 100, backoff: { firstMs: 1000 }, run: scan.read },
+      ...Object.fromEntries(DELIVERY_GROUPS.map((group) => [`holdGroup${group}`, holdGroup(group)])),
+      scanStreams: {
+        ...createFailureReporters(telemetry),
+        everyMs: 100,
+        backoff: { firstMs: 1000 },
+        run: scan.read,
+      },
       matchWorkers: { ...whileConnected, run: () => reconcileWorkers(deps, workers, readRoster) },
       // One process is enough for this.
       disconnectRevoked: {
@@ -69,26 +78,26 @@ export async function deliverEvents(
     },
     telemetry,
   );
-  await untilAborted(signal);
+  await waitForAbort(signal);
 }
 
 /** Follows the subscriptions while no events arrive, and deletes the inboxes of those that have ended. */
 async function reconcileWorkers(
-  { exchange }: DeliveryParts,
-  workers: Workers,
-  readRoster: () => Promise<Roster>,
+  { exchange }: DeliveryDeps,
+  workers: DeliveryWorkers,
+  readRoster: () => Promise<ServiceRoster>,
 ): Promise<void> {
   // List inboxes first, so that one created in between is not mistaken for a leftover.
   const inboxes = await exchange.listInboxes();
   const roster = await readRoster();
   workers.match(roster);
   for (const service of inboxes)
-    if (roster.get(service)?.subscription === undefined && workers.serves(groupOf(service)))
+    if (roster.get(service)?.subscription === undefined && workers.serves(getDeliveryGroup(service)))
       await exchange.inboxOf(service).delete();
 }
 
 /** Closes the connections of hosts whose enrollment was revoked. */
-async function disconnectRevoked({ exchange, store }: DeliveryParts, roster: Roster): Promise<void> {
+async function disconnectRevoked({ exchange, store }: DeliveryDeps, roster: ServiceRoster): Promise<void> {
   await exchange.disconnect(async ({ service, enrolment }) => {
     if (roster.get(service)?.enrolmentIds.includes(enrolment)) return false;
     // The host may have enrolled since the roster was read.

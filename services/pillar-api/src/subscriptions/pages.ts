@@ -1,14 +1,14 @@
 import type { Bus, StoredMessage } from '@colonnade/bus';
-import type { Source } from './subscriber.ts';
+import type { SourceStream } from './subscriber.ts';
 
 export type PageBus = Pick<Bus, 'readStream' | 'readStreamEnds'>;
 export type PageRange = { afterSeq: number; endSeq: number; limit: number };
 /** Any other events up to `untilSeq` have been removed. */
-export type Page = { page: StoredMessage[]; untilSeq: number };
+export type StreamPage = { page: StoredMessage[]; untilSeq: number };
 
-export type SharedPages = {
-  /** Like `readPage`, but reuses events that were read in the last few seconds or are being read now. */
-  read(range: PageRange): Promise<Page>;
+export type PageCache = {
+  /** Like `readStreamPage`, but reuses events that were read in the last few seconds or are being read now. */
+  read(range: PageRange): Promise<StreamPage>;
   /** Forgets old pages, and stops offering events that have left the start of the stream. */
   expire(firstSeq: number): void;
 };
@@ -20,11 +20,11 @@ const MAX_PAGE_BYTES = 2 ** 20;
 const OVERHEAD_BYTES = 1024;
 
 /** Reads up to `limit` events after `afterSeq` and up to `endSeq`. */
-export async function readPage(
+export async function readStreamPage(
   bus: PageBus,
-  source: Source,
+  source: SourceStream,
   { afterSeq, endSeq, limit }: PageRange,
-): Promise<Page> {
+): Promise<StreamPage> {
   if (endSeq <= afterSeq) return { page: [], untilSeq: afterSeq };
   const messages = await bus.readStream(source, {
     from: { afterSeq },
@@ -39,9 +39,9 @@ export async function readPage(
 }
 
 /** Lets feeds share the scan's reads, and each other's when they catch up together after a takeover. */
-export function sharePages(bus: PageBus, source: Source): SharedPages {
+export function createPageCache(bus: PageBus, source: SourceStream): PageCache {
   const cache = new Map<number, { message: StoredMessage; atMs: number }>();
-  const pendingReads = new Map<PageRange, Promise<Page>>();
+  const pendingReads = new Map<PageRange, Promise<StreamPage>>();
   let cachedBytes = 0;
   let removedUntil = 0;
 
@@ -53,7 +53,7 @@ export function sharePages(bus: PageBus, source: Source): SharedPages {
       cachedBytes -= message.payload.length + OVERHEAD_BYTES;
     }
   };
-  const getCachedPage = ({ afterSeq, endSeq, limit }: PageRange): Page | undefined => {
+  const getCachedPage = ({ afterSeq, endSeq, limit }: PageRange): StreamPage | undefined => {
     if (afterSeq < removedUntil) return undefined;
     const page: StoredMessage[] = [];
     for (let bytes = 0; bytes < MAX_PAGE_BYTES && page.length < Math.min(limit, endSeq - afterSeq); ) {
@@ -64,8 +64,8 @@ export function sharePages(bus: PageBus, source: Source): SharedPages {
     }
     return page.length === 0 ? undefined : { page, untilSeq: afterSeq + page.length };
   };
-  const fetchPage = async (range: PageRange): Promise<Page> => {
-    const result = await readPage(bus, source, range).finally(() => pendingReads.delete(range));
+  const fetchPage = async (range: PageRange): Promise<StreamPage> => {
+    const result = await readStreamPage(bus, source, range).finally(() => pendingReads.delete(range));
     const atMs = performance.now();
     for (const message of result.page.filter(({ seq }) => !cache.has(seq))) {
       cache.set(message.seq, { message, atMs });

@@ -1,12 +1,12 @@
-import type { Inbox, StoredMessage, StreamEnds } from '@colonnade/bus';
-import { mayWant } from './select.ts';
-import type { Position, Source, Subscriber } from './subscriber.ts';
+import type { Inbox, StoredMessage, StreamBounds } from '@colonnade/bus';
+import { matchesPatterns } from './select.ts';
+import type { SourceStream, StreamPositions, Subscriber } from './subscriber.ts';
 
 /**
  * A range of a stream that a full inbox has scanned but not yet copied. Counting the subscriber's events in it allows
  * other events to be removed, while a loss can still be detected when the inbox catches up.
  */
-export type Stretch = {
+export type BacklogRange = {
   untilSeq: number;
   /** The patterns used for counting. */
   patterns: readonly string[];
@@ -19,10 +19,13 @@ export type Stretch = {
 };
 
 /** An inbox's progress. Each stream's stretches are contiguous and start at its position. */
-export type Progress = { position: Position; backlog: Partial<Record<Source, Stretch[]>> };
+export type InboxProgress = {
+  position: StreamPositions;
+  backlog: Partial<Record<SourceStream, BacklogRange[]>>;
+};
 
 /** Servers in a cluster may disagree by this much about when a stream was created. */
-export const DOUBT_MS = 2000;
+export const CLUSTER_SKEW_MS = 2000;
 
 /**
  * Reads an inbox's progress. A position is valid only for the inbox that recorded it, so a new inbox is filled from the
@@ -32,7 +35,7 @@ export async function readProgress(
   inbox: Inbox,
   subscriber: Subscriber,
   incarnation: string | undefined,
-): Promise<Progress> {
+): Promise<InboxProgress> {
   return parseProgress(await inbox.readPosition(), subscriber, incarnation);
 }
 
@@ -40,37 +43,40 @@ export function parseProgress(
   text: string | undefined,
   { start }: Subscriber,
   incarnation: string | undefined,
-): Progress {
+): InboxProgress {
   const saved = JSON.parse(text ?? '{}');
   const { position, backlog = {} } = saved.incarnation === incarnation ? saved : { position: {} };
   return { position: { ...start, ...position }, backlog };
 }
 
 /** Returns the sequence number of the last event that was copied, skipped or counted. */
-export function lookedUntil({ position, backlog }: Progress, source: Source): number {
+export function getLastScannedSeq({ position, backlog }: InboxProgress, source: SourceStream): number {
   return backlog[source]?.at(-1)?.untilSeq ?? position[source].seq;
 }
 
 /** Whether the stream appears to have been replaced since the inbox recorded its progress. */
-export function looksReplaced(
-  { lastSeq, createdMs }: Pick<StreamEnds, 'lastSeq' | 'createdMs'>,
-  progress: Progress,
-  source: Source,
+export function isStreamLikelyReplaced(
+  { lastSeq, createdMs }: Pick<StreamBounds, 'lastSeq' | 'createdMs'>,
+  progress: InboxProgress,
+  source: SourceStream,
 ): boolean {
-  return lastSeq < lookedUntil(progress, source) || createdMs > progress.position[source].atMs + DOUBT_MS;
+  return (
+    lastSeq < getLastScannedSeq(progress, source) ||
+    createdMs > progress.position[source].atMs + CLUSTER_SKEW_MS
+  );
 }
 
 /**
  * Counts the page that follows the stretches.
  * @param range the range that the page covers. The page has fewer events if some were removed
  */
-export function countPage(
-  ranges: readonly Stretch[],
+export function addPageToBacklog(
+  ranges: readonly BacklogRange[],
   patterns: readonly string[],
   page: readonly StoredMessage[],
   { afterSeq, untilSeq }: { afterSeq: number; untilSeq: number },
-): Stretch[] {
-  const matchingMessages = page.filter((message) => mayWant(patterns, message));
+): BacklogRange[] {
+  const matchingMessages = page.filter((message) => matchesPatterns(patterns, message));
   const owed = matchingMessages.length + (untilSeq - afterSeq - page.length);
   const sinceMs = matchingMessages[0]?.storedAtMs ?? Date.now();
   const last = ranges.at(-1);
@@ -89,12 +95,15 @@ export function countPage(
  * Subtracts a page from the first stretch.
  * @returns the remaining stretches, and the number of events that turned out to be lost
  */
-export function takePage(
-  [first, ...rest]: readonly [Stretch, ...Stretch[]],
+export function subtractPageFromBacklog(
+  [first, ...rest]: readonly [BacklogRange, ...BacklogRange[]],
   page: readonly StoredMessage[],
   untilSeq: number,
-): { left: Stretch[]; missed: number } {
-  const owed = Math.max(0, first.owed - page.filter((message) => mayWant(first.patterns, message)).length);
+): { left: BacklogRange[]; missed: number } {
+  const owed = Math.max(
+    0,
+    first.owed - page.filter((message) => matchesPatterns(first.patterns, message)).length,
+  );
   if (untilSeq >= first.untilSeq) return { left: rest, missed: owed };
   const sinceMs = page.at(-1)?.storedAtMs ?? first.sinceMs;
   return { left: [{ ...first, owed, sinceMs, isBegun: true }, ...rest], missed: 0 };

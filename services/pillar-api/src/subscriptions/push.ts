@@ -5,7 +5,7 @@ import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { DeliveryTelemetry } from '../delivery-telemetry.ts';
 import type { Subscriber } from './subscriber.ts';
 import { inAttemptSpan } from './trace.ts';
-import { checkWebhook, postEvent, webhookSecret } from './webhook.ts';
+import { checkWebhook, deriveWebhookSecret, postEvent } from './webhook.ts';
 import {
   isMisdated,
   isPaused,
@@ -14,7 +14,7 @@ import {
   writeWebhookState,
 } from './webhook-state.ts';
 
-export type PushParts = {
+export type WebhookPushDeps = {
   key: string;
   webhookOrigins: readonly string[] | undefined;
   telemetry: DeliveryTelemetry;
@@ -52,14 +52,14 @@ const CATCH_UP_MS = 45_000;
  * Posts an inbox's events to a webhook. Each request has its own slot, so one that hangs does not block the others. The
  * exchange redelivers any event that the webhook does not accept.
  */
-export async function openPush(
-  { key, webhookOrigins, telemetry }: PushParts,
+export async function openWebhookPush(
+  { key, webhookOrigins, telemetry }: WebhookPushDeps,
   subscriber: Subscriber,
   url: string,
   inbox: Inbox,
 ): Promise<WebhookPush> {
   const { service } = subscriber;
-  const secret = webhookSecret(key, subscriber);
+  const secret = deriveWebhookSecret(key, subscriber);
   const inFlight = new Map<InboxEvent, { ended: Promise<void>; prolongedMs: number }>();
   const errors: unknown[] = [];
   let state = await readWebhookState(inbox, url);

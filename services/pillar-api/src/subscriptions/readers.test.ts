@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Exchange, StreamEnds } from '@colonnade/bus';
+import type { Exchange, StreamBounds } from '@colonnade/bus';
 import type { EstateStore } from '@colonnade/estate-store';
 import { readInboxReaders } from './readers.ts';
 
@@ -28,7 +28,7 @@ async function readHandledSeqs(readFill: (() => Promise<object>) | undefined, cr
   const [reader] = await readInboxReaders(
     store,
     exchange as unknown as Exchange,
-    { createdMs } as StreamEnds,
+    { createdMs } as StreamBounds,
   );
   return ['shop', 'mill', 'bank'].map((service) => reader?.handledUntil(service));
 }
@@ -51,7 +51,7 @@ test('a missing, new, outdated or unreachable inbox holds back all events since 
 });
 
 test('without an exchange, no subscriber is blamed', async () => {
-  const [reader] = await readInboxReaders(store, undefined, { createdMs: 0 } as StreamEnds);
+  const [reader] = await readInboxReaders(store, undefined, { createdMs: 0 } as StreamBounds);
   assert.match(reader?.why ?? '', /^the exchange /u);
 });
 

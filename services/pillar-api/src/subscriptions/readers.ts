@@ -1,8 +1,8 @@
-import type { Exchange, StreamEnds } from '@colonnade/bus';
+import type { Exchange, StreamBounds } from '@colonnade/bus';
 import { SERVICE_EVENTS_STREAM as SOURCE } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import type { Reader } from '../service-events/trim.ts';
-import { lookedUntil, looksReplaced, type Progress, readProgress } from './position.ts';
+import type { EventReader } from '../service-events/trim.ts';
+import { getLastScannedSeq, type InboxProgress, isStreamLikelyReplaced, readProgress } from './position.ts';
 import { readSubscribers, type Subscriber } from './subscriber.ts';
 
 const UNKNOWN_PROGRESS_REASON = 'the exchange does not say which events its subscribers have taken';
@@ -16,8 +16,8 @@ const UNKNOWN_PROGRESS_REASON = 'the exchange does not say which events its subs
 export async function readInboxReaders(
   store: Pick<EstateStore, 'listServices'>,
   exchange: Exchange | undefined,
-  ends: StreamEnds,
-): Promise<Reader[]> {
+  ends: StreamBounds,
+): Promise<EventReader[]> {
   const readers = Array.from((await readSubscribers(store)).values(), async (subscriber) => {
     const fromStart = toEventReader(subscriber, { position: subscriber.start, backlog: {} }, ends);
     try {
@@ -32,34 +32,38 @@ export async function readInboxReaders(
   return await Promise.all(readers);
 }
 
-async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise<Progress | undefined> {
+async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise<InboxProgress | undefined> {
   const inbox = exchange.inboxOf(subscriber.service);
   const { subscription, incarnation } = await inbox.readFill();
   return subscription === subscriber.id ? await readProgress(inbox, subscriber, incarnation) : undefined;
 }
 
 /**
- * Converts an inbox's progress to a `Reader`. In the range that a full inbox has counted, it needs only the events of
+ * Converts an inbox's progress to a `EventReader`. In the range that a full inbox has counted, it needs only the events of
  * the services it subscribes to.
  */
 function toEventReader(
   { service: name, wants }: Pick<Subscriber, 'service' | 'wants'>,
-  progress: Progress,
-  { createdMs }: Pick<StreamEnds, 'createdMs'>,
-): Reader {
+  progress: InboxProgress,
+  { createdMs }: Pick<StreamBounds, 'createdMs'>,
+): EventReader {
   // The inbox may have moved past `lastSeq` since it was read, so only the creation time can reveal a replaced stream.
-  const isReplaced = looksReplaced({ createdMs, lastSeq: Number.POSITIVE_INFINITY }, progress, SOURCE);
+  const isReplaced = isStreamLikelyReplaced(
+    { createdMs, lastSeq: Number.POSITIVE_INFINITY },
+    progress,
+    SOURCE,
+  );
   const patterns = [wants.events, ...(progress.backlog[SOURCE] ?? []).map((range) => range.patterns)].flat();
   return {
     why: `the subscriber ${name} has not taken its events yet (if it is gone: "colonnade subscription delete ${name}")`,
     handledUntil(service) {
       if (isReplaced) return 0;
-      const isNamed = namesService(patterns, service);
-      return isNamed ? progress.position[SOURCE].seq : lookedUntil(progress, SOURCE);
+      const isNamed = matchesService(patterns, service);
+      return isNamed ? progress.position[SOURCE].seq : getLastScannedSeq(progress, SOURCE);
     },
   };
 }
 
-export function namesService(patterns: readonly string[], service: string): boolean {
+export function matchesService(patterns: readonly string[], service: string): boolean {
   return patterns.some((pattern) => pattern.startsWith(`${service}:`) || pattern.startsWith('*:'));
 }

@@ -3,16 +3,16 @@ import { readChanges } from '../estate/read-snapshot.ts';
 import { readServices } from './subscriber.ts';
 
 export type RosterStore = Pick<EstateStore, 'snapshot' | 'listServices'>;
-export type Roster = ReadonlyMap<string, { subscription?: string; enrolmentIds: readonly string[] }>;
+export type ServiceRoster = ReadonlyMap<string, { subscription?: string; enrolmentIds: readonly string[] }>;
 
 /**
  * Returns a function that reads the services, by name. The result includes every write made before the call, and is the
  * same object for as long as the estate's clock has not moved.
  */
-export function watchRoster(store: RosterStore): () => Promise<Roster> {
-  let cached: { at: string; roster: Roster } | undefined;
+export function createRosterReader(store: RosterStore): () => Promise<ServiceRoster> {
+  let cached: { at: string; roster: ServiceRoster } | undefined;
   let lastRead: Promise<unknown> = Promise.resolve();
-  const read = async (): Promise<Roster> => {
+  const read = async (): Promise<ServiceRoster> => {
     const { clock } = await readChanges(store, undefined);
     const version = `${clock.incarnation} ${clock.tick}`;
     if (cached?.at !== version)

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SERVICE_EVENTS_STREAM as SOURCE } from '@colonnade/contracts';
-import { groupOf } from './groups.ts';
-import { type PageBus, sharePages } from './pages.ts';
-import { type RosterStore, watchRoster } from './roster.ts';
-import { createScan } from './scan.ts';
+import { getDeliveryGroup } from './groups.ts';
+import { createPageCache, type PageBus } from './pages.ts';
+import { createRosterReader, type RosterStore } from './roster.ts';
+import { createStreamScanner } from './scan.ts';
 
 /** A service event stream with these sequence numbers, which notes each read in `log`. */
 function createFakeBus(seqs: number[], log: string[]): PageBus {
@@ -21,7 +21,7 @@ function createFakeBus(seqs: number[], log: string[]): PageBus {
 
 test('subscriptions are checked between reading a page and handing it on, and a hole or a new stream wakes all', async () => {
   const [seqs, log]: [number[], string[]] = [[1], []];
-  const scan = createScan(createFakeBus(seqs, log), async () => void log.push('check'));
+  const scan = createStreamScanner(createFakeBus(seqs, log), async () => void log.push('check'));
   using _listening = scan.listen((_, summary) =>
     log.push(summary ? `${summary.afterSeq}-${summary.untilSeq}` : 'all'),
   );
@@ -40,7 +40,7 @@ test('subscriptions are checked between reading a page and handing it on, and a 
 test('feeds that catch up together from different positions share their reads', async () => {
   const log: string[] = [];
   const seqs = Array.from({ length: 3000 }, (_, index) => index + 1);
-  const pages = sharePages(createFakeBus(seqs, log), SOURCE);
+  const pages = createPageCache(createFakeBus(seqs, log), SOURCE);
   const catchUp = async (start: number) => {
     let count = 0;
     for (let afterSeq = start; afterSeq < seqs.length; ) {
@@ -56,7 +56,7 @@ test('feeds that catch up together from different positions share their reads', 
 test('the services are listed again only when the clock has moved', async () => {
   const clock = { incarnation: 'first', tick: 1 };
   const store = { snapshot: async () => ({ clock }), listServices: async () => ({ rows: [] }) };
-  const read = watchRoster(store as unknown as RosterStore);
+  const read = createRosterReader(store as unknown as RosterStore);
   for (const change of [{ tick: 2 }, { incarnation: 'restored' }]) {
     const before = await read();
     assert.equal(await read(), before);
@@ -66,5 +66,5 @@ test('the services are listed again only when the clock has moved', async () => 
 });
 
 test('subscribers stay in the groups that other releases expect', () => {
-  assert.deepEqual(['shop', 'billing', 'audit'].map(groupOf), [5, 4, 0]);
+  assert.deepEqual(['shop', 'billing', 'audit'].map(getDeliveryGroup), [5, 4, 0]);
 });

@@ -1,24 +1,30 @@
 import type { StoredMessage, StreamSize } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
-import { bytesOf } from '../service-events/usage.ts';
-import { type PageBus, type SharedPages, sharePages } from './pages.ts';
-import { SOURCES, type Source } from './subscriber.ts';
+import { estimateEventBytes } from '../service-events/usage.ts';
+import { createPageCache, type PageBus, type PageCache } from './pages.ts';
+import { SOURCE_STREAMS, type SourceStream } from './subscriber.ts';
 
 /** A stream as far as it has been scanned, so `ends.lastSeq` may be behind the server's. No feed reads beyond it. */
-export type Scanned = { ends: StreamSize; pages: SharedPages };
+export type ScannedStream = { ends: StreamSize; pages: PageCache };
 
 /** Summarizes a page from which no event is missing. */
-export type Run = { afterSeq: number; untilSeq: number; atMs: number; bytes: number; subjects: string[] };
+export type PageSummary = {
+  afterSeq: number;
+  untilSeq: number;
+  atMs: number;
+  bytes: number;
+  subjects: string[];
+};
 
 /** Gets no run if something happened that every feed must look at, such as a hole or a replaced stream. */
-type Listener = (source: Source, summary: Run | undefined) => void;
-type ScanStep = Scanned & { source: Source; run?: Run | undefined; hasMore?: boolean };
+type Listener = (source: SourceStream, summary: PageSummary | undefined) => void;
+type ScanStep = ScannedStream & { source: SourceStream; run?: PageSummary | undefined; hasMore?: boolean };
 
-export type Scan = {
+export type StreamScanner = {
   /** Runs one round of the job, which reads a page of each stream. */
   read(): Promise<NextRound>;
-  scanned(source: Source): Scanned | undefined;
+  scanned(source: SourceStream): ScannedStream | undefined;
   listen(listener: Listener): Disposable;
 };
 
@@ -29,13 +35,15 @@ const BUSY_PAUSE_MS = 40;
  * Reads each stream once for all the subscribers of this process.
  * @param stopOutdated stops the feeds whose subscriptions have changed
  */
-export function createScan(bus: PageBus, stopOutdated: () => Promise<void>): Scan {
-  const streams = new Map<Source, Scanned>();
+export function createStreamScanner(bus: PageBus, stopOutdated: () => Promise<void>): StreamScanner {
+  const streams = new Map<SourceStream, ScannedStream>();
   const listeners = new Set<Listener>();
   return {
     async read() {
       if (listeners.size === 0) return streams.clear();
-      const results = await Promise.all(SOURCES.map((source) => readStep(bus, source, streams.get(source))));
+      const results = await Promise.all(
+        SOURCE_STREAMS.map((source) => readStep(bus, source, streams.get(source))),
+      );
       const steps = results.filter((step) => step !== undefined);
       if (steps.length === 0) return;
       // Check after reading, so that an event published after a subscription changed is filtered by the new one.
@@ -57,12 +65,12 @@ export function createScan(bus: PageBus, stopOutdated: () => Promise<void>): Sca
 /** Returns undefined if the stream has not changed. */
 async function readStep(
   bus: PageBus,
-  source: Source,
-  before: Scanned | undefined,
+  source: SourceStream,
+  before: ScannedStream | undefined,
 ): Promise<ScanStep | undefined> {
   const ends = await bus.readStreamEnds(source);
   if (before === undefined || !isContinuation(before.ends, ends))
-    return { source, ends, pages: sharePages(bus, source) };
+    return { source, ends, pages: createPageCache(bus, source) };
   const { pages } = before;
   pages.expire(ends.firstSeq);
   const afterSeq = before.ends.lastSeq;
@@ -86,13 +94,17 @@ function isContinuation(previous: StreamSize, current: StreamSize): boolean {
   );
 }
 
-function summarizePage(page: readonly StoredMessage[], afterSeq: number, untilSeq: number): Run | undefined {
+function summarizePage(
+  page: readonly StoredMessage[],
+  afterSeq: number,
+  untilSeq: number,
+): PageSummary | undefined {
   const last = page.at(-1);
   if (last === undefined || page.length < untilSeq - afterSeq) return undefined;
   const subjects = [...new Set(page.map(({ subject }) => subject))];
-  return { afterSeq, untilSeq, atMs: last.storedAtMs, bytes: bytesOfPage(page), subjects };
+  return { afterSeq, untilSeq, atMs: last.storedAtMs, bytes: estimatePageBytes(page), subjects };
 }
 
-export function bytesOfPage(page: readonly StoredMessage[]): number {
-  return page.reduce((sum, message) => sum + bytesOf(message), 0);
+export function estimatePageBytes(page: readonly StoredMessage[]): number {
+  return page.reduce((sum, message) => sum + estimateEventBytes(message), 0);
 }

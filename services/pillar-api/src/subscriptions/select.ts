@@ -2,21 +2,21 @@ import type { StoredMessage } from '@colonnade/bus';
 import {
   EVENT_DATA,
   type EventType,
-  eventNameOf,
   isInScope,
   matchesEvent,
+  parseEventSubject,
   readStoredEvent,
   rootTarget,
   type ScopeTarget,
   type Subscription,
   type TgtType,
-  zPillarEventPlace,
+  zPillarEventLocation,
 } from '@colonnade/contracts';
-import { targetOfEnv } from '@colonnade/merge';
+import { parseEnvTarget } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 
 /** Returns the IDs of a collection and its ancestors as of an event's clock. */
-export type BranchOf = (id: string, clock: number) => readonly string[];
+export type BranchLookup = (id: string, clock: number) => readonly string[];
 
 const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
   collection: 'collection',
@@ -27,7 +27,7 @@ const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
 
 const MAX_CACHED_SUBJECTS = 1000;
 
-const zPillarLocation = zPillarEventPlace.omit({ pillarenv: true });
+const zPillarLocation = zPillarEventLocation.omit({ pillarenv: true });
 const zScopes = EVENT_DATA['estate.imported'].pick({ scopes: true });
 /**
  * Collection, minion, template and task events identify their subject in `id`. The event for a failed inventory has
@@ -46,19 +46,22 @@ const IMPLIED_EVENT_TYPES: Readonly<Record<string, readonly EventType[]>> = {
 type VisibilityCheck = (target: ScopeTarget, when?: 'before') => boolean;
 
 /** Whether the patterns match a message, or an event that it implies. A scope may still filter it out. */
-export function mayWant(patterns: readonly string[], { subject }: Pick<StoredMessage, 'subject'>): boolean {
-  const { service, type } = eventNameOf(subject);
+export function matchesPatterns(
+  patterns: readonly string[],
+  { subject }: Pick<StoredMessage, 'subject'>,
+): boolean {
+  const { service, type } = parseEventSubject(subject);
   const types = [type, ...((service === undefined && IMPLIED_EVENT_TYPES[type]) || [])];
   return types.some((candidate) =>
     patterns.some((pattern) => matchesEvent(pattern, { service, type: candidate })),
   );
 }
 
-/** Like `mayWant`, but remembers its answers, because every subscriber is asked about every subject. */
-export function matchSubjects(patterns: readonly string[]): (subject: string) => boolean {
+/** Like `matchesPatterns`, but remembers its answers, because every subscriber is asked about every subject. */
+export function createSubjectMatcher(patterns: readonly string[]): (subject: string) => boolean {
   const cache = new Map<string, boolean>();
   return (subject) => {
-    const isMatch = cache.get(subject) ?? mayWant(patterns, { subject });
+    const isMatch = cache.get(subject) ?? matchesPatterns(patterns, { subject });
     if (cache.size < MAX_CACHED_SUBJECTS) cache.set(subject, isMatch);
     return isMatch;
   };
@@ -68,12 +71,12 @@ export function matchSubjects(patterns: readonly string[]): (subject: string) =>
 export function selectEvents(
   { events: patterns, scope }: Subscription,
   messages: readonly StoredMessage[],
-  getBranch: BranchOf,
+  getBranch: BranchLookup,
 ): { message: StoredMessage; event: ValueObject }[] {
   return messages.flatMap((message) => {
-    const { service, type } = eventNameOf(message.subject);
+    const { service, type } = parseEventSubject(message.subject);
     const isDirectMatch = patterns.some((pattern) => matchesEvent(pattern, { service, type }));
-    const event = mayWant(patterns, message) ? readStoredEvent(message.payload) : undefined;
+    const event = matchesPatterns(patterns, message) ? readStoredEvent(message.payload) : undefined;
     if (event === undefined) return [];
     if (service !== undefined) return [{ message, event }];
     const canSee: VisibilityCheck = (target, when) => {
@@ -106,7 +109,7 @@ function filterToScope(
   const { from = null, ...data } = fullData;
   if (type === 'estate.imported') {
     const allScopes = zScopes.safeParse(data).data?.scopes ?? [];
-    const scopes = allScopes.filter((env) => canSee(targetOfEnv(env) ?? rootTarget));
+    const scopes = allScopes.filter((env) => canSee(parseEnvTarget(env) ?? rootTarget));
     // Drop the part and pillar counts, which describe the whole estate.
     return scopes.length === 0 ? undefined : { import_id: data.import_id ?? null, scopes };
   }

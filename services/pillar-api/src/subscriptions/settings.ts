@@ -1,13 +1,13 @@
 import {
-  type ConfigOf,
+  commaSeparated,
   filePath,
-  listOf,
+  type InferConfig,
   optionalSecretSetting,
   optionalSetting,
   plainText,
   seconds,
   setting,
-  urlOf,
+  urlWithProtocol,
   wholeNumber,
 } from '@colonnade/service-kit';
 
@@ -29,16 +29,16 @@ export const exchangeSettings = {
     default: '10000',
     help: 'Maximum number of events and dead letters in one inbox. Additional events wait in their streams',
   }),
-  deliveryAttemptsS: setting('DELIVERY_ATTEMPTS_S', listOf(seconds({ min: 1 }), { min: 1 }), {
+  deliveryAttemptsS: setting('DELIVERY_ATTEMPTS_S', commaSeparated(seconds({ min: 1 }), { min: 1 }), {
     default: '30,60,300,1800,7200,21600,43200,60',
     help: 'Seconds to wait after each attempt before an unacknowledged event is redelivered or becomes a dead letter',
   }),
-  webhookOrigins: optionalSetting('WEBHOOK_ORIGINS', listOf(urlOf('https:', 'http:')), {
+  webhookOrigins: optionalSetting('WEBHOOK_ORIGINS', commaSeparated(urlWithProtocol('https:', 'http:')), {
     help: 'Origins to which events may be pushed, such as `https://shop.example`, separated by commas. Unset: none',
   }),
 };
 
-export type ExchangeConfig = ConfigOf<typeof exchangeSettings> & {
+export type ExchangeConfig = InferConfig<typeof exchangeSettings> & {
   apiRole: 'all' | 'api' | 'events';
   requestBudgetMs: number;
   hostName?: string | undefined;

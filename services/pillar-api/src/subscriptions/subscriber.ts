@@ -3,17 +3,17 @@ import type { Bus } from '@colonnade/bus';
 import { EVENTS_STREAM, LIMITS, SERVICE_EVENTS_STREAM, type Subscription } from '@colonnade/contracts';
 import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
 
-export const SOURCES = [EVENTS_STREAM, SERVICE_EVENTS_STREAM] as const;
-export type Source = (typeof SOURCES)[number];
+export const SOURCE_STREAMS = [EVENTS_STREAM, SERVICE_EVENTS_STREAM] as const;
+export type SourceStream = (typeof SOURCE_STREAMS)[number];
 
 /** For each stream, the last event scanned, and a time at which the stream already existed. */
-export type Position = Record<Source, { seq: number; atMs: number }>;
+export type StreamPositions = Record<SourceStream, { seq: number; atMs: number }>;
 
 /** A stored subscription. If the exchange loses its disk, the inbox is refilled from `start`. */
-export type Subscriber = { service: string; id: string; wants: Subscription; start: Position };
+export type Subscriber = { service: string; id: string; wants: Subscription; start: StreamPositions };
 
 /** Returns undefined if the service has no subscription. */
-export function subscriberOf({
+export function toSubscriber({
   id,
   subscription,
 }: Pick<ServiceRecord, 'id' | 'subscription'>): Subscriber | undefined {
@@ -24,13 +24,13 @@ export function subscriberOf({
  * Serializes a subscription for the store. A new subscription starts now, and a changed one keeps its inbox.
  * @throws ColonnadeError `bus_unavailable`
  */
-export async function subscriptionText(
+export async function serializeSubscription(
   bus: Pick<Bus, 'readStreamEnds'>,
   wants: Subscription,
   previous?: Subscriber,
 ): Promise<string> {
   if (previous !== undefined) return JSON.stringify({ id: previous.id, wants, start: previous.start });
-  const startEntries = SOURCES.map(async (source) => {
+  const startEntries = SOURCE_STREAMS.map(async (source) => {
     const { lastSeq: seq, createdMs: atMs } = await bus.readStreamEnds(source);
     return [source, { seq, atMs }];
   });
@@ -48,7 +48,7 @@ export async function subscriptionText(
 export async function readSubscribers(
   store: Pick<EstateStore, 'listServices'>,
 ): Promise<Map<string, Subscriber>> {
-  const subscribers = (await readServices(store)).flatMap((service) => subscriberOf(service) ?? []);
+  const subscribers = (await readServices(store)).flatMap((service) => toSubscriber(service) ?? []);
   return new Map(subscribers.map((subscriber) => [subscriber.service, subscriber]));
 }
 

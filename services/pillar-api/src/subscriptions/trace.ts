@@ -1,8 +1,8 @@
 import type { InboxEvent, StoredMessage } from '@colonnade/bus';
-import { readTraceContext, toColonnadeError, traceOfHeaders } from '@colonnade/contracts';
-import { type EntryOptions, inSpan, isTracing, startEntrySpan } from '@colonnade/service-kit/spans';
-import { jsonOfParts, orderedText, partsOfJson, type ValueObject } from '@colonnade/value';
-import { eventAttributes } from '../service-events/trace.ts';
+import { readTraceContext, readTraceFromHeaders, toColonnadeError } from '@colonnade/contracts';
+import { type EntrySpanOptions, isTracing, startEntrySpan, withSpan } from '@colonnade/service-kit/spans';
+import { joinJsonMembers, splitJsonMembers, stringifyOrdered, type ValueObject } from '@colonnade/value';
+import { toEventSpanAttributes } from '../service-events/trace.ts';
 
 type OutgoingEvent = { payload: string | Uint8Array; attempt?: number };
 
@@ -10,11 +10,11 @@ type OutgoingEvent = { payload: string | Uint8Array; attempt?: number };
  * Writes an event as its subscribers get it. Most events are stored with their trace only in a header, because
  * released readers of the streams reject unknown attributes.
  */
-export function tracedText(event: ValueObject, { headers }: Pick<StoredMessage, 'headers'>): string {
-  const trace = 'traceparent' in event ? undefined : traceOfHeaders(headers);
-  const text = orderedText(event);
+export function serializeWithTrace(event: ValueObject, { headers }: Pick<StoredMessage, 'headers'>): string {
+  const trace = 'traceparent' in event ? undefined : readTraceFromHeaders(headers);
+  const text = stringifyOrdered(event);
   if (trace === undefined) return text;
-  return jsonOfParts(new Map([...partsOfJson(JSON.stringify(trace)), ...partsOfJson(text)]));
+  return joinJsonMembers(new Map([...splitJsonMembers(JSON.stringify(trace)), ...splitJsonMembers(text)]));
 }
 
 /** Records one write to an inbox in the trace of each of its events. */
@@ -37,7 +37,7 @@ export async function traceEnqueue(
 }
 
 /** Records the attempts that a poll uses up, each in its event's trace. */
-export function tracePolled(subscriber: string, events: readonly InboxEvent[]): void {
+export function tracePolledEvents(subscriber: string, events: readonly InboxEvent[]): void {
   if (!isTracing()) return;
   for (const event of events)
     startEntrySpan(...buildSpanArgs('deliver', 'producer', subscriber, event))?.end();
@@ -45,7 +45,7 @@ export function tracePolled(subscriber: string, events: readonly InboxEvent[]): 
 
 /** Runs one attempt to post an event to a webhook, in the event's trace. */
 export function inAttemptSpan<T>(subscriber: string, event: InboxEvent, post: () => Promise<T>): Promise<T> {
-  return isTracing() ? inSpan(...buildSpanArgs('deliver', 'client', subscriber, event), post) : post();
+  return isTracing() ? withSpan(...buildSpanArgs('deliver', 'client', subscriber, event), post) : post();
 }
 
 function buildSpanArgs(
@@ -53,10 +53,10 @@ function buildSpanArgs(
   kind: 'producer' | 'client',
   subscriber: string,
   { payload, attempt }: OutgoingEvent,
-): [name: string, options: EntryOptions] {
+): [name: string, options: EntrySpanOptions] {
   const event = JSON.parse(Buffer.from(payload).toString());
   const attributes = {
-    ...eventAttributes(event),
+    ...toEventSpanAttributes(event),
     'colonnade.subscriber': subscriber,
     'colonnade.attempt': attempt,
   };

@@ -1,15 +1,15 @@
 import type { Bus, Inbox } from '@colonnade/bus';
-import { viewTime } from '../estate/view-fields.ts';
-import { roomIn } from './inbox-room.ts';
-import { type Progress, readProgress } from './position.ts';
-import { SOURCES, type Subscriber } from './subscriber.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
+import { countFreeSlots } from './inbox-room.ts';
+import { type InboxProgress, readProgress } from './position.ts';
+import { SOURCE_STREAMS, type Subscriber } from './subscriber.ts';
 import { isPaused, readWebhookState, type WebhookState } from './webhook-state.ts';
 
 /**
  * Formats a subscription with the state of its inbox and webhook.
  * @throws any error from the exchange
  */
-export async function viewSubscription(
+export async function buildSubscriptionView(
   bus: Pick<Bus, 'readStreamEnds'>,
   subscriber: Subscriber,
   inbox: Inbox,
@@ -22,16 +22,16 @@ export async function viewSubscription(
     waiting: Math.max(0, usage.events - unacknowledged),
     unacknowledged,
     dead_letters: usage.dead,
-    is_full: roomIn(usage, inboxEvents) === 0,
+    is_full: countFreeSlots(usage, inboxEvents) === 0,
     ...(await buildBacklogView(bus, await readProgress(inbox, subscriber, usage.incarnation))),
     ...(wants.webhook !== undefined && toWebhookView(await readWebhookState(inbox, wants.webhook))),
   };
 }
 
-async function buildBacklogView(bus: Pick<Bus, 'readStreamEnds'>, { backlog }: Progress) {
+async function buildBacklogView(bus: Pick<Bus, 'readStreamEnds'>, { backlog }: InboxProgress) {
   let waiting = 0;
   const expiriesMs: number[] = [];
-  for (const source of SOURCES) {
+  for (const source of SOURCE_STREAMS) {
     const ranges = (backlog[source] ?? []).filter(({ owed }) => owed > 0);
     if (ranges[0] === undefined) continue;
     for (const { owed } of ranges) waiting += owed;
@@ -40,12 +40,12 @@ async function buildBacklogView(bus: Pick<Bus, 'readStreamEnds'>, { backlog }: P
   }
   return {
     waiting_in_streams: waiting,
-    first_expires_at: expiriesMs.length > 0 ? viewTime(Math.min(...expiriesMs)) : undefined,
+    first_expires_at: expiriesMs.length > 0 ? toIsoTime(Math.min(...expiriesMs)) : undefined,
   };
 }
 
 function toWebhookView(state: WebhookState) {
-  const formatTime = (ms: number | undefined) => (ms === undefined ? undefined : viewTime(ms));
+  const formatTime = (ms: number | undefined) => (ms === undefined ? undefined : toIsoTime(ms));
   return {
     last_error: state.error?.why,
     last_error_at: formatTime(state.error?.atMs),

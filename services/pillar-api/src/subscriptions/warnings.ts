@@ -1,6 +1,6 @@
 import { matchesEvent, type Subscription } from '@colonnade/contracts';
 import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
-import { typesOf } from '../service-events/own-types.ts';
+import { getEventTypes } from '../service-events/own-types.ts';
 import { readServices } from './subscriber.ts';
 
 const MAX_LISTED_NAMES = 20;
@@ -10,7 +10,7 @@ const MAX_LISTED_NAMES = 20;
  * registered later.
  * @throws ColonnadeError `unavailable`
  */
-export async function warnOfIdlePatterns(
+export async function checkUnmatchedPatterns(
   store: Pick<EstateStore, 'listServices'>,
   { events }: Subscription,
 ): Promise<{ warnings?: string[] }> {
@@ -25,7 +25,7 @@ function findPatternWarning(pattern: string, services: readonly ServiceRecord[])
   const [name] = pattern.split(':');
   const matchingServices = services.filter(({ id }) => name === '*' || id === name);
   const types = matchingServices.flatMap((service) =>
-    typesOf(service).map(({ type }) => ({ service: service.id, type })),
+    getEventTypes(service).map(({ type }) => ({ service: service.id, type })),
   );
   if (types.some((type) => matchesEvent(pattern, type))) return undefined;
   const hint =

@@ -34,7 +34,7 @@ export function isMisdated(timeMs: number): boolean {
 }
 
 /** Resumes delivery. The job that posts events notices within a second. */
-export async function endPause(inbox: Inbox, url: string): Promise<void> {
+export async function resumeWebhook(inbox: Inbox, url: string): Promise<void> {
   const state = await readWebhookState(inbox, url);
   if (isPaused(state)) await writeWebhookState(inbox, { ...state, pausedUntilMs: 0 });
 }

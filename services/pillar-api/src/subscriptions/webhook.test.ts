@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
-import { pauseAskedBy } from './webhook.ts';
+import { getRequestedPauseMs } from './webhook.ts';
 
 test('Retry-After is read as seconds or as a date, up to a limit', () => {
   const nowMs = Date.UTC(2026, 0, 31, 12);
@@ -14,7 +14,7 @@ test('Retry-After is read as seconds or as a date, up to a limit', () => {
     null,
   ];
   assert.deepEqual(
-    retryAfterValues.map((text) => pauseAskedBy(429, text, nowMs)),
+    retryAfterValues.map((text) => getRequestedPauseMs(429, text, nowMs)),
     [45_000, 120_000, LIMITS.webhookPauseMs, 0, 0, 0],
   );
 });

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { deriveExchangeSecret } from '@colonnade/bus';
 import { ColonnadeError, clipText, eventMsgId, LIMITS, readTraceContext } from '@colonnade/contracts';
-import { annotateSpan, currentTrace } from '@colonnade/service-kit/spans';
+import { annotateSpan, getCurrentTrace } from '@colonnade/service-kit/spans';
 import type { Subscriber } from './subscriber.ts';
 
 const MAX_REASON_CHARS = 300;
@@ -31,15 +31,15 @@ export function isAllowedOrigin(webhook: string, origins: readonly string[] = []
 }
 
 /** Derives the secret that signs a subscriber's requests. It changes with the URL and is never stored. */
-export function webhookSecret(exchangeKey: string, { id, wants }: Subscriber): Buffer {
+export function deriveWebhookSecret(exchangeKey: string, { id, wants }: Subscriber): Buffer {
   return deriveExchangeSecret(exchangeKey, `webhook ${id} ${wants.webhook ?? ''}`);
 }
 
 /** The reason a receiver rejected an event, and how long it wants requests to pause. */
-export type Refusal = { why: string; pauseMs: number };
+export type WebhookFailure = { why: string; pauseMs: number };
 
 /** Returns the pause that a response asks for: `Retry-After` in seconds or as a date, or the maximum for a 410. */
-export function pauseAskedBy(status: number, retryAfter: string | null, nowMs: number): number {
+export function getRequestedPauseMs(status: number, retryAfter: string | null, nowMs: number): number {
   if (status === 410) return LIMITS.webhookPauseMs;
   const text = retryAfter ?? '';
   const ms = /^\d+$/u.test(text) ? Number(text) * 1000 : Date.parse(text) - nowMs;
@@ -55,13 +55,13 @@ export async function postEvent(
   secret: Buffer,
   payload: Uint8Array,
   signal: AbortSignal,
-): Promise<Refusal | undefined> {
+): Promise<WebhookFailure | undefined> {
   const body = Buffer.from(payload).toString();
   const event = JSON.parse(body);
   const id = eventMsgId(event);
   const timestamp = String(Math.floor(Date.now() / 1000));
   const headers = {
-    ...(currentTrace() ?? readTraceContext(event)),
+    ...(getCurrentTrace() ?? readTraceContext(event)),
     'content-type': 'application/cloudevents+json; charset=utf-8',
     'webhook-id': id,
     'webhook-timestamp': timestamp,
@@ -80,7 +80,7 @@ export async function postEvent(
       'http.response.status_code': response.status,
     });
     await response.body?.cancel();
-    const pauseMs = pauseAskedBy(response.status, response.headers.get('retry-after'), Date.now());
+    const pauseMs = getRequestedPauseMs(response.status, response.headers.get('retry-after'), Date.now());
     return response.ok ? undefined : { why: `HTTP ${response.status}`, pauseMs };
   } catch (error) {
     annotateSpan(timeoutSignal.aborted ? 'timeout' : 'unavailable');

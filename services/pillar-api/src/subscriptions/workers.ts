@@ -1,32 +1,32 @@
-import type { Round, RunningJob } from '@colonnade/service-kit/jobs';
-import { groupOf } from './groups.ts';
-import type { Roster } from './roster.ts';
-import { type Subscriber, subscriberOf } from './subscriber.ts';
+import type { JobRound, RunningJob } from '@colonnade/service-kit/jobs';
+import { getDeliveryGroup } from './groups.ts';
+import type { ServiceRoster } from './roster.ts';
+import { type Subscriber, toSubscriber } from './subscriber.ts';
 
-type CheckLease = Round['checkLease'];
+type CheckLease = JobRound['checkLease'];
 type Worker = { group: number; subscription: string | undefined; job: RunningJob; stopping?: Promise<void> };
 
-export type Workers = {
+export type DeliveryWorkers = {
   /** Starts, restarts and stops jobs to match the subscriptions. An outdated job's signal is aborted at once. */
-  match(roster: Roster): void;
+  match(roster: ServiceRoster): void;
   /** Serves a group's subscribers until the result is disposed of. */
   serve(group: number, checkLease: CheckLease): AsyncDisposable;
   serves(group: number): boolean;
 };
 
 /** Keeps one job for each subscriber in this process's groups, so that none waits for another. */
-export function createWorkers(
+export function createDeliveryWorkers(
   start: (subscriber: Subscriber, checkLease: CheckLease) => RunningJob,
-): Workers {
+): DeliveryWorkers {
   const workers = new Map<string, Worker>();
   const groups = new Map<number, CheckLease>();
-  let roster: Roster = new Map();
+  let roster: ServiceRoster = new Map();
 
   const startIfMissing = (id: string): void => {
     if (workers.has(id)) return;
-    const [group, record] = [groupOf(id), roster.get(id)];
+    const [group, record] = [getDeliveryGroup(id), roster.get(id)];
     const checkLease = groups.get(group);
-    const subscriber = checkLease && subscriberOf({ ...record, id });
+    const subscriber = checkLease && toSubscriber({ ...record, id });
     if (checkLease === undefined || subscriber === undefined) return;
     workers.set(id, { group, subscription: record?.subscription, job: start(subscriber, checkLease) });
   };

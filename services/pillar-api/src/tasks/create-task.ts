@@ -2,30 +2,30 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import {
   ColonnadeError,
   LIMITS,
-  missing,
+  missingRecordOptions,
   type NamedValue,
   type TaskCreate,
   taskTarget,
 } from '@colonnade/contracts';
 import type { EstateStore, Mutation, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
 import { isMapping, type Value } from '@colonnade/value';
-import { requireOn, requirePermission } from '../auth/rights.ts';
-import { refuse } from '../estate/refuse.ts';
-import type { Input } from '../http/route.ts';
+import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { createFieldError } from '../estate/refuse.ts';
+import type { HandlerInput } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { Schemas } from '../schemas/schemas.ts';
+import type { SchemaEngine } from '../schemas/schemas.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
-import { openStored, sealForStore } from '../secrets/seal.ts';
-import { readTemplateBlock, storeDelivery } from './identity-block.ts';
+import { decryptStoredValue, sealForStore } from '../secrets/seal.ts';
+import { parseIdentityBlock, toStoredDelivery } from './identity-block.ts';
 import { draftDefaults, readDefaults } from './template-defaults.ts';
 
 export type CreateTaskDeps = {
   store: Pick<EstateStore, 'getTemplate' | 'listPillars'>;
   kms: Kms;
-  schemas: Schemas;
+  schemas: SchemaEngine;
 };
 
-type CreateTaskRequest = Pick<Input<unknown, unknown, TaskCreate>, 'principal' | 'call' | 'body'>;
+type CreateTaskRequest = Pick<HandlerInput<unknown, unknown, TaskCreate>, 'principal' | 'call' | 'body'>;
 
 type TaskDrafts = {
   record: TaskDraft;
@@ -45,15 +45,16 @@ export async function draftTask(
 ): Promise<TaskDrafts> {
   const { body, principal } = request;
   const template = await deps.store.getTemplate(body.tpl_id);
-  if (template === undefined) throw refuse('tpl_id', 'no such template', missing('template'));
-  await requireOn(principal, 'estate:read', { tgtType: 'task_tpl', tgtId: template.id });
+  if (template === undefined)
+    throw createFieldError('tpl_id', 'no such template', missingRecordOptions('template'));
+  await requirePermissionOn(principal, 'estate:read', { tgtType: 'task_tpl', tgtId: template.id });
   const target = taskTarget(newTaskId(nowMs));
-  await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId: target.tgtId });
+  await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId: target.tgtId });
   const values = [...body.pillars, ...(await readRequestedDefaults(deps, request, template))];
   await checkValues(deps, request, template, values);
   const delivery = await permitDelivery(deps.kms, request, template, target.tgtId);
   const drafts: TaskDrafts = {
-    record: { ...toTaskDraft(body, target.tgtId, nowMs), ...storeDelivery(delivery) },
+    record: { ...toTaskDraft(body, target.tgtId, nowMs), ...toStoredDelivery(delivery) },
     pillars: [],
     mutations: [],
   };
@@ -81,11 +82,11 @@ async function permitDelivery(
   template: TemplateRecord,
   task: string,
 ) {
-  const { file, ...tokenOptions } = body.identity ?? readTemplateBlock(template.schema) ?? { file: false };
+  const { file, ...tokenOptions } = body.identity ?? parseIdentityBlock(template.schema) ?? { file: false };
   if (!file) return undefined;
   try {
     requirePermission(principal.permissions, 'secret:reveal');
-    await requireOn(principal, 'secret:reveal', { tgtType: 'task', tgtId: task });
+    await requirePermissionOn(principal, 'secret:reveal', { tgtType: 'task', tgtId: task });
     return await kms.permitDelivery(principal, { task, template: template.id, ...tokenOptions }, call);
   } catch (cause) {
     if (!(cause instanceof ColonnadeError)) throw cause;
@@ -125,15 +126,16 @@ async function readRequestedDefaults(
   const values: NamedValue[] = [];
   for (const [index, name] of names.entries()) {
     const pillar = savedDefaults.find((candidate) => candidate.name === name);
-    if (pillar === undefined) throw refuse(`from_defaults.${index}`, 'you have no such saved default');
-    await requireOn(request.principal, 'estate:read', pillar);
+    if (pillar === undefined)
+      throw createFieldError(`from_defaults.${index}`, 'you have no such saved default');
+    await requirePermissionOn(request.principal, 'estate:read', pillar);
     if (!pillar.isSecret) {
       values.push({ name, value: pillar.value });
       continue;
     }
     requirePermission(request.principal.permissions, 'secret:reveal');
-    await requireOn(request.principal, 'secret:reveal', pillar);
-    const value = await openStored(deps.kms, request, pillar);
+    await requirePermissionOn(request.principal, 'secret:reveal', pillar);
+    const value = await decryptStoredValue(deps.kms, request, pillar);
     values.push({ name, value, is_secret: true });
   }
   return values;
@@ -145,12 +147,13 @@ async function checkValues(
   template: TemplateRecord,
   values: readonly NamedValue[],
 ): Promise<void> {
-  if (values.length > LIMITS.pillarsPerTask) throw refuse('pillars', `more than ${LIMITS.pillarsPerTask}`);
+  if (values.length > LIMITS.pillarsPerTask)
+    throw createFieldError('pillars', `more than ${LIMITS.pillarsPerTask}`);
   const instance: { [name: string]: Value } = Object.create(null);
   for (const { name, value } of values) {
     if (Object.hasOwn(instance, name))
-      throw refuse('from_defaults', 'a name is listed twice, or is also in pillars');
-    await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId: '', name });
+      throw createFieldError('from_defaults', 'a name is listed twice, or is also in pillars');
+    await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId: '', name });
     checkPlainValue(value);
     instance[name] = value;
   }
@@ -160,7 +163,7 @@ async function checkValues(
     values.filter((namedValue) => namedValue.is_secret === true).map(({ name }) => name),
   );
   const descriptions = violations.map(({ path, message }) => describeSchemaError(path, message, secrets));
-  throw refuse(
+  throw createFieldError(
     'pillars',
     `the values do not match the schema of the template: ${[...new Set(descriptions)].join('; ')}${explainDefaults(template.schema, instance)}`,
   );

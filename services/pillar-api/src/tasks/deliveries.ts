@@ -1,8 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, isLiveTask, type TaskRecord } from '@colonnade/estate-store';
-import { everyRow } from '../estate/estate.ts';
-import { withAllBelow } from '../minions/reach.ts';
-import { deliveryOf } from './identity-block.ts';
+import { iterateRows } from '../estate/estate.ts';
+import { includeDescendants } from '../minions/reach.ts';
+import { parseTaskDelivery } from './identity-block.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listTasks' | 'getMinion' | 'listMinions' | 'listCollections'>;
 
@@ -11,7 +11,7 @@ export async function listDeliveries(store: Store, master: string) {
   const minionsByTask = new Map<string, string[]>();
   // Read the states in this order, so that a task that starts running in between is not missed.
   for (const state of ['created', 'running'] as const) {
-    for await (const task of everyRow((page) => store.listTasks({ state }, page))) {
+    for await (const task of iterateRows((page) => store.listTasks({ state }, page))) {
       const minions = await listRecipients(store, task, master);
       if (minions.length > 0) minionsByTask.set(task.id, minions);
     }
@@ -25,7 +25,7 @@ export async function listDeliveries(store: Store, master: string) {
  */
 export async function findDelivery(store: Store, master: string, id: string) {
   const task = await store.getTask(id);
-  const delivery = task && deliveryOf(task);
+  const delivery = task && parseTaskDelivery(task);
   if (task && delivery && (await listRecipients(store, task, master)).length > 0) {
     return { task: id, template: task.templateId, ...delivery };
   }
@@ -42,8 +42,8 @@ async function listRecipients(store: Store, task: TaskRecord, master: string): P
     if (minion.master === master && (await store.getMinion(master, minion.id))) ids.add(minion.id);
   }
   if (task.collections.length > 0) {
-    const collections = [...(await withAllBelow(store, task.collections))];
-    for await (const { id } of everyRow((page) => store.listMinions({ master, collections }, page)))
+    const collections = [...(await includeDescendants(store, task.collections))];
+    for await (const { id } of iterateRows((page) => store.listMinions({ master, collections }, page)))
       ids.add(id);
   }
   return [...ids].sort();

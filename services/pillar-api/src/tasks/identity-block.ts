@@ -17,7 +17,7 @@ type StoredDelivery = Pick<TaskRecord, 'delivery'>;
  * Reads the `identity` block from a template's schema.
  * @throws ColonnadeError `unprocessable`
  */
-export function readTemplateBlock(schema: Value): IdentityBlock | undefined {
+export function parseIdentityBlock(schema: Value): IdentityBlock | undefined {
   const { data, error } = zIdentityBlock.optional().safeParse((schema as ValueObject | null)?.[KEYWORD]);
   if (error === undefined) return data;
   const reason = `schema: ${KEYWORD} must look like {"file": true}, optionally with an "audience" and its "algorithm"`;
@@ -25,18 +25,18 @@ export function readTemplateBlock(schema: Value): IdentityBlock | undefined {
 }
 
 /** Describes the token that a task's minions receive, or returns undefined if they receive none. */
-export function deliveryOf({ delivery }: StoredDelivery): TaskDelivery | undefined {
+export function parseTaskDelivery({ delivery }: StoredDelivery): TaskDelivery | undefined {
   return delivery === undefined ? undefined : zTaskDelivery.parse(JSON.parse(delivery));
 }
 
-/** Builds the stored field that `deliveryOf` reads. */
-export function storeDelivery(delivery: TaskDelivery | undefined): StoredDelivery {
+/** Builds the stored field that `parseTaskDelivery` reads. */
+export function toStoredDelivery(delivery: TaskDelivery | undefined): StoredDelivery {
   return delivery === undefined ? {} : { delivery: encodeText(zTaskDelivery, delivery) };
 }
 
 /** Builds the `identity_block` field of a response, leaving out the permit. */
-export function viewIdentityBlock(task: StoredDelivery): { identity_block?: IdentityBlock } {
-  const delivery = deliveryOf(task);
+export function toIdentityBlockView(task: StoredDelivery): { identity_block?: IdentityBlock } {
+  const delivery = parseTaskDelivery(task);
   if (delivery === undefined) return {};
   const { permit: _, ...tokenOptions } = delivery;
   return { identity_block: { file: true, ...tokenOptions } };

@@ -1,5 +1,5 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   taskTarget,
   toColonnadeError,
@@ -9,10 +9,10 @@ import {
 import type { EstateStore, TaskRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, requirePermission } from '../auth/rights.ts';
-import { viewTime } from '../estate/view-fields.ts';
+import { requirePermission, requirePermissionOn } from '../auth/rights.ts';
+import { toIsoTime } from '../estate/view-fields.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { Events } from '../telemetry.ts';
+import type { Telemetry } from '../telemetry.ts';
 import type { TaskStates } from './task-states.ts';
 
 /** Issues the identity that a task gets when it is created. */
@@ -21,7 +21,7 @@ export type TaskIdentities = {
    * @returns the identity, or the reason that the task's creator cannot have one, in which case the master reads the
    * task's pillars instead
    */
-  issue(principal: Principal, task: string, call: Call): Promise<IssueResult>;
+  issue(principal: Principal, task: string, call: CallContext): Promise<IssueResult>;
 };
 
 type IssueResult = Pick<z.output<typeof zTaskCreated>, 'identity' | 'identity_refused'>;
@@ -30,7 +30,7 @@ export function createTaskIdentities(deps: {
   store: Pick<EstateStore, 'getTask'>;
   kms: Pick<Kms, 'issueTask'>;
   taskStates: Pick<TaskStates, 'announce'>;
-  events: Pick<Events, 'taskWithoutIdentity'>;
+  events: Pick<Telemetry, 'taskWithoutIdentity'>;
 }): TaskIdentities {
   const { store, kms, taskStates, events } = deps;
   return {
@@ -61,12 +61,12 @@ async function tryIssueToken(
   kms: Pick<Kms, 'issueTask'>,
   principal: Principal,
   task: Pick<TaskRecord, 'id' | 'templateId'>,
-  call: Call,
+  call: CallContext,
 ): Promise<IdentityToken | ColonnadeError> {
   const { tgtType, tgtId } = taskTarget(task.id);
   try {
     requirePermission(principal.permissions, 'secret:reveal');
-    await requireOn(principal, 'secret:reveal', { tgtType, tgtId });
+    await requirePermissionOn(principal, 'secret:reveal', { tgtType, tgtId });
     return await issueTaskToken(kms, principal, task, call);
   } catch (error) {
     return toColonnadeError(error);
@@ -80,11 +80,17 @@ export async function issueTaskToken(
   kms: Pick<Kms, 'issueTask'>,
   principal: Pick<Principal, 'granted'>,
   task: { id: string; templateId: string },
-  call: Call,
+  call: CallContext,
 ): Promise<IdentityToken> {
-  return viewIssued(await kms.issueTask(principal, { task: task.id, template: task.templateId }, call));
+  return toIdentityTokenView(
+    await kms.issueTask(principal, { task: task.id, template: task.templateId }, call),
+  );
 }
 
-export function viewIssued(issued: { token: string; jti: string; expires_at_ms: number }): IdentityToken {
-  return { token: issued.token, jti: issued.jti, expires_at: viewTime(issued.expires_at_ms) };
+export function toIdentityTokenView(issued: {
+  token: string;
+  jti: string;
+  expires_at_ms: number;
+}): IdentityToken {
+  return { token: issued.token, jti: issued.jti, expires_at: toIsoTime(issued.expires_at_ms) };
 }

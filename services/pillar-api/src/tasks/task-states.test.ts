@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ColonnadeError, TASK_BEAT_SUBJECT, taskOfSubject } from '@colonnade/contracts';
+import { ColonnadeError, parseTaskStateSubject, TASK_HEARTBEAT_SUBJECT } from '@colonnade/contracts';
 import type { TaskRecord } from '@colonnade/estate-store';
 import { createTaskStates, type TaskStatesOptions } from './task-states.ts';
 
@@ -25,7 +25,7 @@ test('an entry that fails is written in the next round, and the others are not w
     bus: {
       readEntries: async () => [],
       async putEntry(subject) {
-        const id = subject === TASK_BEAT_SUBJECT ? 'beat' : (taskOfSubject(subject) ?? '');
+        const id = subject === TASK_HEARTBEAT_SUBJECT ? 'beat' : (parseTaskStateSubject(subject) ?? '');
         if (id === ids[1] && isUnavailable) throw new ColonnadeError('bus_unavailable', 'not stored');
         written.push(id);
         return true;

@@ -2,12 +2,12 @@ import type { Bus } from '@colonnade/bus';
 import {
   decode,
   encode,
-  TASK_BEAT_SUBJECT,
+  parseTaskStateSubject,
+  TASK_HEARTBEAT_SUBJECT,
   TASK_STATES_STREAM,
-  taskOfSubject,
   taskStateSubject,
-  zTaskBeat,
   zTaskEntry,
+  zTaskHeartbeat,
 } from '@colonnade/contracts';
 import { type EstateStore, isEndState, type TaskRecord } from '@colonnade/estate-store';
 import { readChanges } from '../estate/read-snapshot.ts';
@@ -71,7 +71,7 @@ async function publishChanges(options: TaskStatesOptions, state: PublishState): 
   state.since = clock;
   state.unwritten = [...attempts.failed.keys()];
   for (const error of attempts.failed.values()) throw error;
-  await bus.putEntry(TASK_BEAT_SUBJECT, encode(zTaskBeat, { v: 1, count: clock.tick }));
+  await bus.putEntry(TASK_HEARTBEAT_SUBJECT, encode(zTaskHeartbeat, { v: 1, count: clock.tick }));
 }
 
 type WriteAttempts = {
@@ -142,7 +142,7 @@ async function writeAll(options: TaskStatesOptions, attempts: WriteAttempts): Pr
     }
   }
   for (const { subject, payload } of await bus.readEntries(TASK_STATES_STREAM, 0)) {
-    const id = taskOfSubject(subject);
+    const id = parseTaskStateSubject(subject);
     if (id === undefined || liveIds.has(id) || !decode(zTaskEntry, payload).live) continue;
     // Reread the task, because it may have been created after the list was read.
     await attempts.run(id, () => writeTask(options, id));

@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError, LIMITS, type NamedValue, taskTemplateTarget } from '@colonnade/contracts';
 import type { EstateStore, Mutation, PillarRecord } from '@colonnade/estate-store';
-import { requireOn } from '../auth/rights.ts';
-import { everyRow } from '../estate/estate.ts';
-import type { Input } from '../http/route.ts';
+import { requirePermissionOn } from '../auth/rights.ts';
+import { iterateRows } from '../estate/estate.ts';
+import type { HandlerInput } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { sealForStore } from '../secrets/seal.ts';
 
-type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
+type Caller = Pick<HandlerInput<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /** Returns a user's saved defaults for a template, sorted by name. */
 export async function readDefaults(
@@ -18,7 +18,7 @@ export async function readDefaults(
 ): Promise<readonly PillarRecord[]> {
   const { tgtType, tgtId, pillarenv } = taskTemplateTarget(templateId, user);
   const filter = { tgtTypes: [tgtType], tgtId, pillarenv };
-  const rows = await Array.fromAsync(everyRow((page) => store.listPillars(filter, page)));
+  const rows = await Array.fromAsync(iterateRows((page) => store.listPillars(filter, page)));
   return rows.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -47,7 +47,7 @@ export async function draftDefaults(
   }
   for (const { name, value, is_secret: isSecret = false } of change.pillars) {
     const context = { ...target, name };
-    await requireOn(caller.principal, 'pillar:write', context);
+    await requirePermissionOn(caller.principal, 'pillar:write', context);
     checkPlainValue(value);
     const storedValue = isSecret ? await sealForStore(deps.kms, caller, context, value) : value;
     const pillar = defaultsByName.get(name);
@@ -67,7 +67,7 @@ export async function draftDefaults(
 }
 
 /** Reports a conflict when another request saved defaults after this one read them. */
-export function asDefaultsRace(error: unknown): unknown {
+export function toDefaultsConflictError(error: unknown): unknown {
   if (!(error instanceof ColonnadeError)) return error;
   if (error.code !== 'precondition_failed' && error.code !== 'already_exists') return error;
   return new ColonnadeError('conflict', 'another request changed the defaults at the same time: try again', {

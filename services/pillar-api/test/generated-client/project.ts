@@ -4,13 +4,13 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import type { Stack } from '@colonnade/embedded';
-import { outsideOf } from '../../../../test/events/world.ts';
+import { createExchangeTestClient } from '../../../../test/events/world.ts';
 
 /** Sets up a developer's folder, and the service `shop`, which subscribes to its own events. */
-export async function openProject(stack: Stack) {
+export async function setUpClientProject(stack: Stack) {
   const dir = path.join(stack.dir, 'project');
   await mkdir(dir);
-  const { key } = await outsideOf(stack).register('shop', {
+  const { key } = await createExchangeTestClient(stack).register('shop', {
     types: [{ type: 'order.placed' }],
     subscription: { events: ['shop:order.*'] },
   });

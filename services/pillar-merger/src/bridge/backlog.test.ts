@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createBacklog } from './in-flight.ts';
+import { createBacklogTracker } from './in-flight.ts';
 
 test('the backlog reports the longest wait of the last few seconds, then forgets it', () => {
   let nowMs = 0;
-  const backlog = createBacklog(() => nowMs);
+  const backlog = createBacklogTracker(() => nowMs);
   assert.equal(backlog.oldestMs(), 0);
   backlog.noteAge(1500);
   backlog.noteAge(20);

@@ -1,20 +1,20 @@
-import type { Witness } from '@colonnade/service-kit/fitness';
+import type { FitnessRegistry } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
-import type { Answering } from '../answering.ts';
+import type { MergeHandler } from '../answering.ts';
 import { createMergerName } from '../merger-name.ts';
-import { addRefresh, forgetConsumer, type Refresh, type StreamFault } from './functions.ts';
-import { type EntryOutcome, type HandleDeps, handleEntry } from './handle-entry.ts';
-import { createBacklog, createInFlight } from './in-flight.ts';
-import { type Entry, startOf } from './messages.ts';
+import { addRefresh, type RefreshRequest, removeIdleConsumer, type StreamViolation } from './functions.ts';
+import { type EntryOutcome, type HandleEntryDeps, handleEntry } from './handle-entry.ts';
+import { createBacklogTracker, createInFlightEntries } from './in-flight.ts';
+import { type BridgeEntry, getEntryTimeMs } from './messages.ts';
 import { startReadLoop } from './read-loop.ts';
 import type { RecoveryOptions } from './recovery.ts';
-import { createRedis, fromRedisError, isUnknownFunction, type RedisAddress } from './redis.ts';
+import { createRedis, fromRedisError, isUnknownFunctionError, type RedisAddress } from './redis.ts';
 import { createReplyStore } from './replies.ts';
-import { createSession, type Session, type SessionEvents } from './session.ts';
-import { createStreamFaultRecorder, createStreams } from './streams.ts';
-import { createWitness } from './witness.ts';
+import { type BridgeSession, createBridgeSession, type SessionTelemetry } from './session.ts';
+import { createRequestStreams, createStreamViolationRecorder } from './streams.ts';
+import { createFitnessRegistry } from './witness.ts';
 
-type BridgeOptions = Answering & {
+type BridgeOptions = MergeHandler & {
   redis: RedisAddress;
   requireSealed: boolean;
   /** The maximum number of requests handled at once. */
@@ -23,24 +23,24 @@ type BridgeOptions = Answering & {
   /** The merger reports that it is not ready while requests wait longer than this. */
   backlogMs: number;
   listMasters: () => Promise<readonly string[]>;
-  openSeal: HandleDeps['openSeal'];
-  forwardStatus: HandleDeps['forwardStatus'];
+  openSeal: HandleEntryDeps['openSeal'];
+  forwardStatus: HandleEntryDeps['forwardStatus'];
   /** Wakes the job that calls `session.beat`. */
   wakeSession(): void;
   /** While this is true, the bridge finishes its requests but takes no new ones. */
   standsDown(): boolean;
-  events: SessionEvents & {
+  events: SessionTelemetry & {
     outcome(outcome: EntryOutcome): void;
-    statusFailed: HandleDeps['onStatusFailed'];
-    claimed(entry: Entry): void;
+    statusFailed: HandleEntryDeps['onStatusFailed'];
+    claimed(entry: BridgeEntry): void;
     redisFault(error: Error): void;
-    streamFault(violation: StreamFault): void;
+    streamFault(violation: StreamViolation): void;
     recordFailed(error: unknown): void;
   };
 };
 
 export type Bridge = AsyncDisposable & {
-  session: Pick<Session, 'beat' | 'fault' | 'lastingFault'>;
+  session: Pick<BridgeSession, 'beat' | 'fault' | 'lastingFault'>;
   /** The options for the jobs that recover requests and repair streams. */
   recovery: RecoveryOptions;
   /** The longest recent wait in Redis plus the longest recent wait for memory, in milliseconds. */
@@ -52,13 +52,13 @@ export type Bridge = AsyncDisposable & {
   check(): Promise<void>;
   /** Throws if Redis cannot be used. */
   ping(): Promise<void>;
-  witness: Witness;
+  witness: FitnessRegistry;
   refreshMasters(): Promise<void>;
   /**
    * Tells a master which minions to refresh.
    * @throws ColonnadeError `redis_unavailable`
    */
-  addRefresh(refresh: Refresh): Promise<string>;
+  addRefresh(refresh: RefreshRequest): Promise<string>;
 };
 
 /** Answers the requests of all masters over Redis. Call `drain` before disposing. */
@@ -66,12 +66,12 @@ export function createBridge(options: BridgeOptions): Bridge {
   const { budget, events, listMasters, standsDown } = options;
   const consumer = createMergerName();
   const [commands, reader] = connect(options, consumer);
-  const recordStreamViolation = createStreamFaultRecorder(options.recordRefusal, events.recordFailed);
-  const streams = createStreams((violation) => {
+  const recordStreamViolation = createStreamViolationRecorder(options.recordRefusal, events.recordFailed);
+  const streams = createRequestStreams((violation) => {
     events.streamFault(violation);
     recordStreamViolation(violation);
   });
-  const session = createSession({
+  const session = createBridgeSession({
     commands,
     streams,
     consumer,
@@ -80,14 +80,14 @@ export function createBridge(options: BridgeOptions): Bridge {
     requireSealed: options.requireSealed,
     wake: options.wakeSession,
   });
-  const backlog = createBacklog();
+  const backlog = createBacklogTracker();
   const handleDeps = createHandleDeps(options, commands, session);
-  const inFlight = createInFlight(options.concurrency, (entry) => handleEntry(entry, handleDeps));
+  const inFlight = createInFlightEntries(options.concurrency, (entry) => handleEntry(entry, handleDeps));
   const longestWaitMs = () => backlog.oldestMs() + budget.longestWaitMs();
   let draining = false;
 
   const shared = { consumer, session, streams, inFlight };
-  const onEntry = (entry: Entry) => backlog.noteAge(session.nowMs() - startOf(entry.id));
+  const onEntry = (entry: BridgeEntry) => backlog.noteAge(session.nowMs() - getEntryTimeMs(entry.id));
   const readLoop = startReadLoop({
     ...shared,
     reader,
@@ -122,7 +122,7 @@ export function createBridge(options: BridgeOptions): Bridge {
       if (session.fault !== undefined) throw new Error(session.fault);
       await commands.ping();
     },
-    witness: createWitness(commands, consumer),
+    witness: createFitnessRegistry(commands, consumer),
     refreshMasters: () => session.refreshMasters(),
     addRefresh: (refresh) => addRefresh(commands, refresh),
     async drain() {
@@ -132,7 +132,7 @@ export function createBridge(options: BridgeOptions): Bridge {
       await inFlight.whenIdle();
     },
     async [Symbol.asyncDispose]() {
-      const removals = streams.masters.map((master) => forgetConsumer(commands, master, consumer, 0));
+      const removals = streams.masters.map((master) => removeIdleConsumer(commands, master, consumer, 0));
       await Promise.allSettled(removals);
       for (const connection of [commands, reader]) connection.disconnect();
     },
@@ -149,7 +149,7 @@ function connect({ redis, events }: BridgeOptions, name: string): readonly [comm
   return connections;
 }
 
-function createHandleDeps(options: BridgeOptions, commands: Redis, session: Session): HandleDeps {
+function createHandleDeps(options: BridgeOptions, commands: Redis, session: BridgeSession): HandleEntryDeps {
   const storeReply = createReplyStore(commands);
   return {
     budget: options.budget,
@@ -164,7 +164,7 @@ function createHandleDeps(options: BridgeOptions, commands: Redis, session: Sess
       try {
         return await storeReply(reply);
       } catch (error) {
-        if (isUnknownFunction(error)) session.invalidate();
+        if (isUnknownFunctionError(error)) session.invalidate();
         throw fromRedisError(error);
       }
     },

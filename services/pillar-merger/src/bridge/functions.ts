@@ -56,7 +56,7 @@ export async function loadFunctions(redis: Redis): Promise<void> {
 }
 
 /** Removes a consumer from a master's stream if it has nothing pending and has been idle for `minIdleMs`. */
-export async function forgetConsumer(
+export async function removeIdleConsumer(
   redis: Redis,
   master: string,
   consumer: string,
@@ -74,7 +74,7 @@ export async function forgetConsumer(
 }
 
 /** A problem that was repaired in a master's stream. See bridge-functions.lua. */
-export type StreamFault = {
+export type StreamViolation = {
   master: string;
   kind: 'foreign_type' | 'exhausted' | 'too_long' | 'too_large';
   /** The number of entries that were dropped unanswered. */
@@ -85,14 +85,14 @@ export type StreamFault = {
 const MAX_ID_AHEAD_MS = 60_000;
 
 /** Creates a master's stream and its group if they are missing, and repairs damage caused by direct Redis commands. */
-export async function guardStream(redis: Redis, master: string): Promise<StreamFault | undefined> {
+export async function guardStream(redis: Redis, master: string): Promise<StreamViolation | undefined> {
   const args = [BRIDGE_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, MAX_ID_AHEAD_MS];
   const reply = await redis.fcall(BRIDGE_FN_GUARD, 1, bridgeRequestKey(master), ...args);
-  const [kind, dropped] = reply as [StreamFault['kind'] | 'none', number];
+  const [kind, dropped] = reply as [StreamViolation['kind'] | 'none', number];
   return kind === 'none' ? undefined : { master, kind, dropped };
 }
 
-export type Refresh = { master: string; generation: string; minions: readonly string[] };
+export type RefreshRequest = { master: string; generation: string; minions: readonly string[] };
 
 /** An unused refresh stream expires after this long. The Salt engine would drop entries that old anyway. */
 const REFRESH_STREAM_TTL_MS = 86_400_000;
@@ -103,7 +103,10 @@ const REFRESH_STREAM_TTL_MS = 86_400_000;
  * @returns the entry's id
  * @throws ColonnadeError `redis_unavailable`, in which case the entry may or may not have been added
  */
-export async function addRefresh(redis: Redis, { master, generation, minions }: Refresh): Promise<string> {
+export async function addRefresh(
+  redis: Redis,
+  { master, generation, minions }: RefreshRequest,
+): Promise<string> {
   const key = bridgeRefreshKey(master);
   const data = Buffer.from(encode(zBridgeRefresh, { v: 1, generation, minions: [...minions] }));
   try {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BRIDGE_EVENT, encodeText, zBridgeRequest } from '@colonnade/contracts';
 import { createByteBudget } from '../byte-budget.ts';
-import { notingBridge, type Outcomes } from '../outcomes.ts';
+import { type OutcomeReporter, withBridgeOutcomes } from '../outcomes.ts';
 import { type EntryOutcome, handleEntry } from './handle-entry.ts';
 import type { StoredReply } from './replies.ts';
 
@@ -77,8 +77,8 @@ test('an expired entry gets an error immediately', async () => {
 test('a request that was taken over is no failure of the minion if its first merger answered in time', async () => {
   const collectCodes = async (startMs: number, deliveries: number) => {
     const codes: string[] = [];
-    const outcomes: Partial<Outcomes> = { note: ({ code }) => void codes.push(code) };
-    const telemetry = notingBridge({ outcome(_: EntryOutcome) {} }, outcomes as Outcomes);
+    const outcomes: Partial<OutcomeReporter> = { note: ({ code }) => void codes.push(code) };
+    const telemetry = withBridgeOutcomes({ outcome(_: EntryOutcome) {} }, outcomes as OutcomeReporter);
     for (const outcome of (await handle(startMs, 200, { deliveries, isStored: false })).outcomes)
       telemetry.outcome(outcome);
     return codes;

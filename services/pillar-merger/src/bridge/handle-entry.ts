@@ -8,40 +8,40 @@ import {
   toColonnadeError,
 } from '@colonnade/contracts';
 import { SEALED_REPLY_OVERHEAD } from '@colonnade/contracts/bridge-seal';
-import { within } from '@colonnade/service-kit';
-import { inSpan } from '@colonnade/service-kit/spans';
-import type { MergeAnswer } from '../answer-merge.ts';
-import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
+import { withTimeout } from '@colonnade/service-kit';
+import { withSpan } from '@colonnade/service-kit/spans';
+import type { MergeResult } from '../answer-merge.ts';
+import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../answering.ts';
 import type { Reservation } from '../byte-budget.ts';
 import { handleStatus, type StatusDeps } from './handle-status.ts';
 import {
-  type Entry,
-  errorText,
-  findClockFault,
+  type BridgeEntry,
+  findClockError,
+  getEntryTimeMs,
+  getRequestTtlMs,
   parseRequest,
-  requestBytesOf,
-  startOf,
-  successText,
+  requireRequestBytes,
+  serializeErrorReply,
+  serializeSuccessReply,
   toBridgeError,
-  ttlOf,
 } from './messages.ts';
 import type { StoredReply } from './replies.ts';
-import type { Opened, OpenSeal } from './seals.ts';
+import type { OpenedRequest, OpenSeal } from './seals.ts';
 
 /** The outcome of one entry. `lost` means that the reply was not stored, although another merger may still answer. */
 export type EntryOutcome = {
-  entry: Entry;
+  entry: BridgeEntry;
   code: 'ok' | BridgeErrorCode | 'late' | 'lost';
   durationMs: number;
   error: ColonnadeError | undefined;
   /** Absent if the entry could not be read. */
   request?: BridgeRequest | undefined;
-  answer?: MergeAnswer | undefined;
+  answer?: MergeResult | undefined;
   /** Set for a `late` entry that this merger took over, if its first merger answered after all. */
   wasAnswered?: boolean;
 };
 
-export type HandleDeps = Answering &
+export type HandleEntryDeps = MergeHandler &
   StatusDeps & {
     openSeal: OpenSeal;
     onOutcome: (outcome: EntryOutcome) => void;
@@ -54,7 +54,7 @@ const ERROR_MARGIN_MS = 50;
 const KEEP_SLACK_MS = 250;
 
 /** Answers one entry, making exactly one attempt to store a reply. Never throws. */
-export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void> {
+export async function handleEntry(entry: BridgeEntry, deps: HandleEntryDeps): Promise<void> {
   const startedMs = performance.now();
   const parsed = await readEntry(entry, deps.openSeal);
   if ('status' in parsed) return await handleStatus(entry, parsed, deps);
@@ -62,9 +62,9 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
   const attributes = {
     'colonnade.master': entry.master,
     'colonnade.minion': parsed.request?.minion_id,
-    'colonnade.redis.wait_ms': deps.nowMs() - startOf(entry.id),
+    'colonnade.redis.wait_ms': deps.nowMs() - getEntryTimeMs(entry.id),
   };
-  await inSpan(
+  await withSpan(
     'merge',
     { kind: 'server', traceparent: parsed.request?.traceparent, attributes },
     async () => {
@@ -82,38 +82,38 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
 }
 
 /** An entry's request if it is readable, and any reason to refuse it. `seal` encrypts a sealed request's reply. */
-type ParsedEntry = { request?: BridgeRequest; fault?: unknown; seal: Opened['seal'] };
+type ParsedEntry = { request?: BridgeRequest; fault?: unknown; seal: OpenedRequest['seal'] };
 
 async function readEntry(
-  entry: Entry,
+  entry: BridgeEntry,
   openSeal: OpenSeal,
-): Promise<ParsedEntry | { status: BridgeStatus; seal: Opened['seal'] }> {
-  let opened: Opened | undefined;
+): Promise<ParsedEntry | { status: BridgeStatus; seal: OpenedRequest['seal'] }> {
+  let opened: OpenedRequest | undefined;
   try {
     // Decrypt first, because a master that seals its requests doesn't trust a plain refusal.
-    opened = await openSeal(entry.master, requestBytesOf(entry));
+    opened = await openSeal(entry.master, requireRequestBytes(entry));
     if (entry.deliveries > MAX_DELIVERIES)
       throw new ColonnadeError('internal', 'the request was abandoned after two deliveries');
     const [request, { seal }] = [parseRequest(entry, opened.json), opened];
     if (request.event === BRIDGE_STATUS_EVENT) return { status: request, seal };
-    return { request, seal, fault: seal && findClockFault(request) };
+    return { request, seal, fault: seal && findClockError(request) };
   } catch (error) {
     return { fault: error, seal: opened?.seal };
   }
 }
 
 async function sendReply(
-  entry: Entry,
+  entry: BridgeEntry,
   { request, fault, seal }: ParsedEntry,
   receivedAtMs: number,
-  deps: HandleDeps,
+  deps: HandleEntryDeps,
 ): Promise<Pick<EntryOutcome, 'code' | 'error' | 'answer' | 'wasAnswered'>> {
   using reservation = deps.budget.open();
-  let answer: MergeAnswer | undefined;
+  let answer: MergeResult | undefined;
   const attempt = async (): Promise<string> => {
     if (request === undefined || fault !== undefined) throw fault;
     answer = await mergeBeforeDeadline(entry, request, receivedAtMs, reservation, deps);
-    const text = successText(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
+    const text = serializeSuccessReply(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
     reservation.correct(text.length);
     return text;
   };
@@ -122,14 +122,14 @@ async function sendReply(
     const text = await attempt().catch(async (cause) => {
       const { minion_id: minionId, pillarenv } = request ?? {};
       const context = { master: entry.master, minionId, pillarenv, receivedAtMs };
-      error = await onRecord(toColonnadeError(cause), context, deps);
-      return errorText(entry.id, error);
+      error = await auditRefusal(toColonnadeError(cause), context, deps);
+      return serializeErrorReply(entry.id, error);
     });
-    const stored = await inSpan('redis reply', { kind: 'client' }, () =>
+    const stored = await withSpan('redis reply', { kind: 'client' }, () =>
       deps.storeReply({ ...computeReplyTimes(entry, request, deps), text: seal?.(text) ?? text }),
     );
     if (!stored) {
-      const isInTime = getRemainingMs(entry, ttlOf(request), deps.nowMs()) > 0;
+      const isInTime = getRemainingMs(entry, getRequestTtlMs(request), deps.nowMs()) > 0;
       return { code: 'late', error, wasAnswered: entry.deliveries > 1 && isInTime };
     }
     return { code: error === undefined ? 'ok' : toBridgeError(error).code, error, answer };
@@ -139,21 +139,21 @@ async function sendReply(
 }
 
 async function mergeBeforeDeadline(
-  entry: Entry,
+  entry: BridgeEntry,
   request: BridgeRequest,
   receivedAtMs: number,
   reservation: Reservation,
-  deps: HandleDeps,
-): Promise<MergeAnswer> {
-  const remainingMs = getRemainingMs(entry, ttlOf(request), deps.nowMs());
+  deps: HandleEntryDeps,
+): Promise<MergeResult> {
+  const remainingMs = getRemainingMs(entry, getRequestTtlMs(request), deps.nowMs());
   if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
-  const budgetMs = Math.max(remainingMs / 2, remainingMs - ERROR_MARGIN_MS - GUARD_MS);
+  const budgetMs = Math.max(remainingMs / 2, remainingMs - ERROR_MARGIN_MS - TIMEOUT_MARGIN_MS);
   const { token, master, minion_id: minionId, pillarenv, register, inventory } = request;
   const call = startCall(budgetMs);
-  return await within(
+  return await withTimeout(
     deps.answer({ token, master, minionId, pillarenv, register, inventory, receivedAtMs }, call, reservation),
-    budgetMs + GUARD_MS,
-    outOfTime,
+    budgetMs + TIMEOUT_MARGIN_MS,
+    mergeTimeoutError,
   );
 }
 
@@ -161,18 +161,18 @@ async function mergeBeforeDeadline(
  * Returns the milliseconds left to answer an entry, capped at its ttl. The cap is needed because the timestamp in an id
  * can be in the future, either because a master chose it or because Redis's clock was set back.
  */
-function getRemainingMs(entry: Entry, ttlMs: number, nowMs: number): number {
-  return Math.min(ttlMs, startOf(entry.id) + ttlMs - nowMs);
+function getRemainingMs(entry: BridgeEntry, ttlMs: number, nowMs: number): number {
+  return Math.min(ttlMs, getEntryTimeMs(entry.id) + ttlMs - nowMs);
 }
 
 /** Computes a reply's time limits, so that it is kept only while the master may be waiting for it. */
 function computeReplyTimes(
-  entry: Entry,
+  entry: BridgeEntry,
   request: BridgeRequest | undefined,
-  deps: HandleDeps,
+  deps: HandleEntryDeps,
 ): Omit<StoredReply, 'text'> {
-  const ttlMs = ttlOf(request);
-  const remainingMs = startOf(entry.id) + ttlMs - deps.nowMs();
+  const ttlMs = getRequestTtlMs(request);
+  const remainingMs = getEntryTimeMs(entry.id) + ttlMs - deps.nowMs();
   const keepMs = Math.ceil(Math.min(Math.max(remainingMs, 0), ttlMs) + KEEP_SLACK_MS);
   return { master: entry.master, entryId: entry.id, ttlMs, keepMs };
 }

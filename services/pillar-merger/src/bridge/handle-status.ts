@@ -1,11 +1,11 @@
 import { type BridgeStatus, ColonnadeError, LIMITS, startCall, toColonnadeError } from '@colonnade/contracts';
-import { type Answering, onRecord } from '../answering.ts';
+import { auditRefusal, type MergeHandler } from '../answering.ts';
 import type { ForwardStatus } from '../forward-status.ts';
-import { type Entry, errorText, findClockFault, startOf } from './messages.ts';
+import { type BridgeEntry, findClockError, getEntryTimeMs, serializeErrorReply } from './messages.ts';
 import type { StoreReply } from './replies.ts';
-import type { Opened } from './seals.ts';
+import type { OpenedRequest } from './seals.ts';
 
-export type StatusDeps = Pick<Answering, 'recordRefusal'> & {
+export type StatusDeps = Pick<MergeHandler, 'recordRefusal'> & {
   forwardStatus: ForwardStatus;
   onStatusFailed(master: string, error: ColonnadeError): void;
   storeReply: StoreReply;
@@ -18,8 +18,8 @@ const TTL_MS = LIMITS.bridgeTtlMaxMs;
 
 /** Answers a master's report, which counts as neither a merge nor a failed one. Never throws. */
 export async function handleStatus(
-  entry: Entry,
-  { status, seal }: { status: BridgeStatus; seal: Opened['seal'] },
+  entry: BridgeEntry,
+  { status, seal }: { status: BridgeStatus; seal: OpenedRequest['seal'] },
   deps: StatusDeps,
 ): Promise<void> {
   const { master, id } = entry;
@@ -27,18 +27,21 @@ export async function handleStatus(
     const error = toColonnadeError(cause);
     deps.onStatusFailed(master, error);
     const context = { master, minionId: undefined, pillarenv: undefined };
-    return errorText(id, error.code === 'unauthorized' ? await onRecord(error, context, deps) : error);
+    return serializeErrorReply(
+      id,
+      error.code === 'unauthorized' ? await auditRefusal(error, context, deps) : error,
+    );
   });
   await deps
     .storeReply({ master, entryId: id, ttlMs: TTL_MS, keepMs: TTL_MS, text: seal?.(text) ?? text })
     .catch((error) => deps.onStatusFailed(master, toColonnadeError(error)));
 }
 
-async function forward({ id }: Entry, status: BridgeStatus, isSealed: boolean, deps: StatusDeps) {
-  const waitedMs = Math.max(0, deps.nowMs() - startOf(id));
+async function forward({ id }: BridgeEntry, status: BridgeStatus, isSealed: boolean, deps: StatusDeps) {
+  const waitedMs = Math.max(0, deps.nowMs() - getEntryTimeMs(id));
   // A report that waited through an outage is out of date, and would pass for a wrong clock.
   if (waitedMs > TTL_MS) throw new ColonnadeError('expired', "the report's deadline has passed");
-  const clockError = isSealed ? findClockFault(status) : undefined;
+  const clockError = isSealed ? findClockError(status) : undefined;
   const received = { status, atMs: Math.floor(Date.now() - waitedMs), clockFault: clockError };
   return JSON.stringify({
     ...(await deps.forwardStatus(received, startCall(BUDGET_MS))),

@@ -1,15 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createInFlight } from './in-flight.ts';
-import type { Entry } from './messages.ts';
+import { createInFlightEntries } from './in-flight.ts';
+import type { BridgeEntry } from './messages.ts';
 
-const buildEntry = (id: string, deliveries = 1): Entry => ({ master: 'm1', id, data: undefined, deliveries });
+const buildEntry = (id: string, deliveries = 1): BridgeEntry => ({
+  master: 'm1',
+  id,
+  data: undefined,
+  deliveries,
+});
 
 /** Creates a handler that runs until the test ends it. */
 function createHandler() {
   const started: string[] = [];
   const finishers = new Map<string, () => void>();
-  const handle = async ({ id }: Entry): Promise<void> => {
+  const handle = async ({ id }: BridgeEntry): Promise<void> => {
     started.push(id);
     const { promise, resolve } = Promise.withResolvers<void>();
     finishers.set(id, resolve);
@@ -20,7 +25,7 @@ function createHandler() {
 
 test('handles at most the limit at once, starts redelivered entries first, and holds up to twice the limit', async () => {
   const { started, handle, end } = createHandler();
-  const inFlight = createInFlight(2, handle);
+  const inFlight = createInFlightEntries(2, handle);
   for (const id of ['1', '2', '3']) inFlight.add(buildEntry(id));
   inFlight.add(buildEntry('1'));
   assert.deepEqual([started, inFlight.free(), inFlight.roomForClaims()], [['1', '2'], 0, 1]);
@@ -41,7 +46,7 @@ test('handles at most the limit at once, starts redelivered entries first, and h
 
 test('each of several masters is limited to its share, but a lone master can use every slot', async () => {
   const { handle, end } = createHandler();
-  const inFlight = createInFlight(4, handle);
+  const inFlight = createInFlightEntries(4, handle);
   for (const id of ['1', '2', '3']) inFlight.add(buildEntry(id));
   assert.deepEqual(
     [inFlight.hasRoom('m1', 2), inFlight.hasRoom('m1', 1), inFlight.hasRoom('m2', 2)],

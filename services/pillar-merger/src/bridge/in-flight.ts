@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Entry } from './messages.ts';
+import type { BridgeEntry } from './messages.ts';
 
 /** The entries that this merger holds. At most `limit` are handled at once, and the rest wait in order. */
-export type InFlight = {
+export type InFlightEntries = {
   /** Adds an entry, ignoring duplicates. A redelivered entry goes to the front of the queue. */
-  add(entry: Entry): void;
+  add(entry: BridgeEntry): void;
   has(master: string, entryId: string): boolean;
   free(): number;
   /** Whether a slot is free and the master is below its share, which leaves room for other masters. */
@@ -36,15 +36,18 @@ export type InFlight = {
 const MAX_MASTER_SHARE = 0.75;
 
 /** @param handle answers one entry; must not throw */
-export function createInFlight(limit: number, handle: (entry: Entry) => Promise<void>): InFlight {
-  const entries = new Map<string, Entry>();
+export function createInFlightEntries(
+  limit: number,
+  handle: (entry: BridgeEntry) => Promise<void>,
+): InFlightEntries {
+  const entries = new Map<string, BridgeEntry>();
   const counts = new Map<string, number>();
   let fullSinceMs: number | undefined;
-  const waiting: Entry[] = [];
+  const waiting: BridgeEntry[] = [];
   let activeCount = 0;
   let freed = Promise.withResolvers<void>();
 
-  const start = (entry: Entry): void => {
+  const start = (entry: BridgeEntry): void => {
     activeCount += 1;
     void handle(entry).finally(() => {
       activeCount -= 1;
@@ -110,7 +113,7 @@ function toEntryKey(master: string, entryId: string): string {
 }
 
 /** Tracks how long requests wait before a merger reads them. */
-export type Backlog = {
+export type BacklogTracker = {
   noteAge(ageMs: number): void;
   /** The highest age recorded in the last few seconds. */
   oldestMs(): number;
@@ -119,7 +122,7 @@ export type Backlog = {
 const WINDOW_MS = 5000;
 
 /** @param now a monotonic clock, in milliseconds */
-export function createBacklog(now: () => number = () => performance.now()): Backlog {
+export function createBacklogTracker(now: () => number = () => performance.now()): BacklogTracker {
   let window = { startMs: now(), oldestMs: 0 };
   let previousOldestMs = 0;
   const rollWindow = (): void => {

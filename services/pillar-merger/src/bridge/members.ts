@@ -1,5 +1,5 @@
 // Finds out which Redis servers and Sentinels work, so that `colonnade health` notices when a failover no longer could.
-import type { Member } from '@colonnade/contracts';
+import type { ClusterMember } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { createRedis, createSentinel, type RedisAddress } from './redis.ts';
 import { unlessAborted, withConnection } from './short-connection.ts';
@@ -10,10 +10,10 @@ type Server = Readonly<Record<string, string | undefined>>;
 /** One Sentinel's view. `replicas` is undefined if the Sentinel's ACL does not allow listing them. */
 type SentinelView = { primary: Server; replicas: Server[] | undefined };
 
-export type MemberWatch = { look(round: { signal: AbortSignal }): Promise<void>; list(): Member[] };
+export type MemberWatch = { look(round: { signal: AbortSignal }): Promise<void>; list(): ClusterMember[] };
 
 export function createMemberWatch(address: RedisAddress): MemberWatch {
-  let members: Member[] = [];
+  let members: ClusterMember[] = [];
   return {
     async look({ signal }) {
       if (address.sentinels === undefined) return;
@@ -23,13 +23,13 @@ export function createMemberWatch(address: RedisAddress): MemberWatch {
   };
 }
 
-async function findMembers(address: RedisAddress, { hosts, name }: Sentinels): Promise<Member[]> {
+async function findMembers(address: RedisAddress, { hosts, name }: Sentinels): Promise<ClusterMember[]> {
   const results = await Promise.allSettled(
     hosts.map((host) =>
       withConnection(createSentinel(address, host), (sentinel) => readView(sentinel, name)),
     ),
   );
-  const sentinels = hosts.map(({ host, port }, index): Member => {
+  const sentinels = hosts.map(({ host, port }, index): ClusterMember => {
     const result = results[index];
     const fault = result?.status === 'rejected' ? describeFailure(result.reason) : null;
     return { kind: 'Sentinel', address: `${host}:${port}`, fault };
@@ -66,14 +66,17 @@ function toServer(flat: readonly string[]): Server {
   return Object.fromEntries(flat.flatMap((key, index) => (index % 2 === 0 ? [[key, flat[index + 1]]] : [])));
 }
 
-function toMember({ ip, port, flags = '', 'master-link-status': link = 'ok' }: Server): Member {
+function toMember({ ip, port, flags = '', 'master-link-status': link = 'ok' }: Server): ClusterMember {
   const member = { kind: 'Redis', address: `${ip}:${port}` };
   if (/s_down|disconnected/u.test(flags)) return { ...member, fault: 'does not answer' };
   return { ...member, fault: link === 'ok' ? null : 'is not in sync with the primary' };
 }
 
 /** Compares the primary's replicas with the number that the Sentinels know. The missing ones cannot be named. */
-async function inferReplicas(address: RedisAddress, views: readonly SentinelView[]): Promise<Member[]> {
+async function inferReplicas(
+  address: RedisAddress,
+  views: readonly SentinelView[],
+): Promise<ClusterMember[]> {
   const expectedCount = Math.min(...views.map(({ primary }) => Number(primary['num-slaves'])));
   const info = await withConnection(createRedis(address, 'commands', 'health'), (redis) =>
     redis.info('replication'),

@@ -12,12 +12,12 @@ import {
   readBridgeStatus,
   zBridgeReply,
 } from '@colonnade/contracts';
-import { currentTraceId } from '@colonnade/service-kit/spans';
-import { canonicalMembers, canonicalText, orderedText, type Value } from '@colonnade/value';
-import type { MergeAnswer } from '../answer-merge.ts';
+import { getCurrentTraceId } from '@colonnade/service-kit/spans';
+import { listCanonicalMembers, stringifyCanonical, stringifyOrdered, type Value } from '@colonnade/value';
+import type { MergeResult } from '../answer-merge.ts';
 
 /** One entry of a master's stream, as read from Redis. */
-export type Entry = {
+export type BridgeEntry = {
   master: string;
   id: string;
   /** The request's bytes, or undefined if the entry is malformed. Oversized requests are not kept. */
@@ -27,16 +27,16 @@ export type Entry = {
 };
 
 /** Returns the time at which Redis added an entry, in milliseconds since the epoch. */
-export function startOf(entryId: string): number {
+export function getEntryTimeMs(entryId: string): number {
   return Number(entryId.slice(0, entryId.indexOf('-')));
 }
 
 type RawEntry = [id: Buffer, fields: Buffer[] | null];
 
 /** Parses the entries returned by XREADGROUP, XCLAIM or XRANGE, skipping any that have been deleted. */
-export function toEntries(master: string, raw: unknown, deliveries: number): readonly Entry[] {
+export function toEntries(master: string, raw: unknown, deliveries: number): readonly BridgeEntry[] {
   if (!Array.isArray(raw)) return [];
-  return (raw as (RawEntry | null)[]).flatMap((entry): readonly Entry[] => {
+  return (raw as (RawEntry | null)[]).flatMap((entry): readonly BridgeEntry[] => {
     const [id, fields] = entry ?? [];
     if (id === undefined || fields === undefined || fields === null) return [];
     const isWellFormed = fields.length === 2 && fields[0]?.toString('latin1') === BRIDGE_FIELD;
@@ -51,12 +51,12 @@ export function toEntries(master: string, raw: unknown, deliveries: number): rea
   });
 }
 
-function limitSize(data: Buffer | undefined): Entry['data'] {
+function limitSize(data: Buffer | undefined): BridgeEntry['data'] {
   return data !== undefined && data.length > LIMITS.bridgeRequestBytes ? 'too_long' : data;
 }
 
 /** @throws ColonnadeError `bad_request` if the entry is malformed or too long */
-export function requestBytesOf({ data }: Entry): Buffer {
+export function requireRequestBytes({ data }: BridgeEntry): Buffer {
   if (data === undefined)
     throw new ColonnadeError('bad_request', 'the entry must have exactly one field, which holds the request');
   if (data === 'too_long') {
@@ -66,7 +66,7 @@ export function requestBytesOf({ data }: Entry): Buffer {
 }
 
 /** @throws ColonnadeError `bad_request`, or `forbidden` if the request names a master other than the stream's owner */
-export function parseRequest(entry: Entry, json: Buffer): BridgeRequest | BridgeStatus {
+export function parseRequest(entry: BridgeEntry, json: Buffer): BridgeRequest | BridgeStatus {
   const request = readBridgeStatus(json) ?? readBridgeRequest(json);
   // Only this master can write to its stream, so the stream's name can be trusted.
   if (request.master !== entry.master)
@@ -78,7 +78,7 @@ export function parseRequest(entry: Entry, json: Buffer): BridgeRequest | Bridge
  * Returns the error for an old request, which limits how long a compromised Redis can replay a sealed one. For that
  * reason it uses this host's clock rather than Redis's.
  */
-export function findClockFault({
+export function findClockError({
   sent_at_ms: sentAtMs,
 }: BridgeRequest | BridgeStatus): ColonnadeError | undefined {
   if (sentAtMs === undefined) return new ColonnadeError('bad_request', 'a sealed request needs sent_at_ms');
@@ -90,7 +90,7 @@ export function findClockFault({
 }
 
 /** Returns the requested ttl in milliseconds, up to the maximum. An unreadable request gets the maximum. */
-export function ttlOf(request: BridgeRequest | undefined): number {
+export function getRequestTtlMs(request: BridgeRequest | undefined): number {
   return Math.min(request?.ttl_ms ?? LIMITS.bridgeTtlMaxMs, LIMITS.bridgeTtlMaxMs);
 }
 
@@ -98,7 +98,7 @@ export function ttlOf(request: BridgeRequest | undefined): number {
  * Included in replies that have `marked`, so that an older Salt module reports this error instead of delivering values
  * of the wrong type.
  */
-const NEEDS_NEWER_MODULE = canonicalText({
+const NEEDS_NEWER_MODULE = stringifyCanonical({
   code: 'bad_request',
   message: "the pillar has number keys, bytes or large integers: update this master's Colonnade module",
 });
@@ -108,16 +108,16 @@ const NEEDS_NEWER_MODULE = canonicalText({
  * @param sealBytes the number of bytes that sealing will add
  * @throws ColonnadeError `too_large`
  */
-export function successText(
+export function serializeSuccessReply(
   entryId: string,
-  { clock, collections = [], pillar, marked }: MergeAnswer,
+  { clock, collections = [], pillar, marked }: MergeResult,
   sealBytes = 0,
 ): string {
   const head = `"clock":${clock},"collections":${JSON.stringify(collections)}`;
   const text =
     marked === undefined
-      ? `{${head},"id":"${entryId}","ok":true,"pillar":${pillarText(pillar)},"v":1}`
-      : `{"error":${NEEDS_NEWER_MODULE},"id":"${entryId}","marked":{${head},"names":${canonicalText([...marked])},"pillar":${pillarText(pillar)}},"ok":false,"v":1}`;
+      ? `{${head},"id":"${entryId}","ok":true,"pillar":${serializePillar(pillar)},"v":1}`
+      : `{"error":${NEEDS_NEWER_MODULE},"id":"${entryId}","marked":{${head},"names":${stringifyCanonical([...marked])},"pillar":${serializePillar(pillar)}},"ok":false,"v":1}`;
   return checkReplySize(text, sealBytes);
 }
 
@@ -139,36 +139,38 @@ export function checkReplySize(text: string, sealBytes = 0): string {
 const textCache = new WeakMap<object, string>();
 
 function serializeValue(value: Value): string {
-  if (typeof value !== 'object' || value === null) return canonicalText(value);
-  const text = textCache.get(value) ?? orderedText(value);
+  if (typeof value !== 'object' || value === null) return stringifyCanonical(value);
+  const text = textCache.get(value) ?? stringifyOrdered(value);
   textCache.set(value, text);
   return text;
 }
 
 /** Serializes a pillar. Names are sorted because they come from several scopes, but each value keeps its key order. */
-export function pillarText(pillar: { readonly [name: string]: Value }): string {
+export function serializePillar(pillar: { readonly [name: string]: Value }): string {
   const names = Object.keys(pillar);
   // `sort()` compares UTF-16 code units, which gives the wrong order for names with surrogate pairs.
   if (names.some((name) => SURROGATE.test(name))) {
-    const sorted = canonicalMembers({ ...pillar }).map(({ name, text }) => `${canonicalText(name)}:${text}`);
+    const sorted = listCanonicalMembers({ ...pillar }).map(
+      ({ name, text }) => `${stringifyCanonical(name)}:${text}`,
+    );
     return `{${sorted.join(',')}}`;
   }
   const members = names
     .sort()
-    .map((name) => `${canonicalText(name)}:${serializeValue(pillar[name] as Value)}`);
+    .map((name) => `${stringifyCanonical(name)}:${serializeValue(pillar[name] as Value)}`);
   return `{${members.join(',')}}`;
 }
 
 const SURROGATE = /[\ud800-\udfff]/;
 
-export function errorText(entryId: string, error: ColonnadeError): string {
-  return encodeText(zBridgeReply, { v: 1, id: entryId, ok: false, error: failureOf(error) });
+export function serializeErrorReply(entryId: string, error: ColonnadeError): string {
+  return encodeText(zBridgeReply, { v: 1, id: entryId, ok: false, error: toTracedBridgeError(error) });
 }
 
 /** Returns the code and message that a master sees for an error, including the trace id. */
-export function failureOf(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
+export function toTracedBridgeError(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
   const { code, message: reason } = toBridgeError(error);
-  const traceId = currentTraceId();
+  const traceId = getCurrentTraceId();
   return { code, message: traceId === undefined ? reason : `${reason} (trace ${traceId})` };
 }
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BRIDGE_FIELD, bridgeRequestKey } from '@colonnade/contracts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { createInFlight } from './in-flight.ts';
+import { createInFlightEntries } from './in-flight.ts';
 import { startReadLoop } from './read-loop.ts';
 
 const LIMIT = 256;
@@ -23,7 +23,7 @@ test('with many masters, reads stay large, one master leaves room for the others
   };
   const hanging = Promise.withResolvers<void>();
   let started = 0;
-  const inFlight = createInFlight(LIMIT, () => {
+  const inFlight = createInFlightEntries(LIMIT, () => {
     started += 1;
     return hanging.promise;
   });

@@ -1,24 +1,24 @@
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
-import { within } from '@colonnade/service-kit';
+import { withTimeout } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
 import type { ByteBudget } from '../byte-budget.ts';
-import type { InFlight } from './in-flight.ts';
-import { type Entry, toEntries } from './messages.ts';
-import { fromRedisError, isNoGroup } from './redis.ts';
-import type { Session } from './session.ts';
-import type { Streams } from './streams.ts';
+import type { InFlightEntries } from './in-flight.ts';
+import { type BridgeEntry, toEntries } from './messages.ts';
+import { fromRedisError, isNoGroupError } from './redis.ts';
+import type { BridgeSession } from './session.ts';
+import type { RequestStreams } from './streams.ts';
 
 type ReadLoopOptions = {
   reader: Redis;
   consumer: string;
-  session: Session;
-  streams: Streams;
-  inFlight: InFlight;
+  session: BridgeSession;
+  streams: RequestStreams;
+  inFlight: InFlightEntries;
   budget: Pick<ByteBudget, 'whenNobodyWaits'>;
   standsDown(): boolean;
   /** Called for every entry before it is handled. */
-  onEntry: (entry: Entry) => void;
+  onEntry: (entry: BridgeEntry) => void;
   onFault: (error: Error) => void;
 };
 
@@ -72,14 +72,14 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
   };
 }
 
-async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
+async function readSafely(options: ReadLoopOptions): Promise<readonly BridgeEntry[]> {
   const { reader, session, streams } = options;
   try {
     const canRead = session.fault === undefined && reader.status === 'ready' && streams.masters.length > 0;
     if (canRead && !options.standsDown()) return await readFair(options);
     await delay(PAUSE_MS);
   } catch (error) {
-    if (isNoGroup(error)) session.invalidate();
+    if (isNoGroupError(error)) session.invalidate();
     else options.onFault(fromRedisError(error));
     await delay(PAUSE_MS);
   }
@@ -90,7 +90,7 @@ async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
  * Reads the streams of the masters that are below their share of the slots. If any master is at its share, the read
  * doesn't block, so that its stream can be read again as soon as one of its requests finishes.
  */
-async function readFair(options: ReadLoopOptions): Promise<readonly Entry[]> {
+async function readFair(options: ReadLoopOptions): Promise<readonly BridgeEntry[]> {
   const { streams, inFlight } = options;
   const eligibleMasters = streams.masters.filter((master) =>
     inFlight.hasRoom(master, streams.masters.length),
@@ -105,14 +105,14 @@ async function readOnce(
   { reader, consumer, inFlight }: ReadLoopOptions,
   masters: readonly string[],
   canBlock: boolean,
-): Promise<readonly Entry[]> {
+): Promise<readonly BridgeEntry[]> {
   // COUNT applies to each stream, so every master gets an equal share of at least one entry. The share is small enough
   // that huge entries, written without the bridge's function, cannot exhaust memory. With many streams, most are empty
   // at any moment, so the share is based on all slots rather than the free ones. Any surplus waits in `inFlight`.
   const slots = inFlight.free() + (masters.length > MANY_STREAMS ? inFlight.size : 0);
   const share = Math.min(Math.floor(slots / masters.length), inFlight.free());
   const count = Math.min(Math.max(1, share), LIMITS.bridgeReadEntries);
-  const reply = await within(
+  const reply = await withTimeout(
     reader.callBuffer(
       'XREADGROUP',
       ...['GROUP', BRIDGE_GROUP, consumer, 'COUNT', String(count)],

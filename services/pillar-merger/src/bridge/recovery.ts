@@ -1,25 +1,25 @@
 import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { Redis } from 'ioredis';
-import { forgetConsumer } from './functions.ts';
+import { removeIdleConsumer } from './functions.ts';
 import { MAX_DELIVERIES } from './handle-entry.ts';
-import type { InFlight } from './in-flight.ts';
-import { type Entry, toEntries } from './messages.ts';
-import { claimBuffers, fromRedisError, isNoGroup, isUnknownFunction } from './redis.ts';
-import type { Session } from './session.ts';
-import type { Streams } from './streams.ts';
+import type { InFlightEntries } from './in-flight.ts';
+import { type BridgeEntry, toEntries } from './messages.ts';
+import { claimBuffers, fromRedisError, isNoGroupError, isUnknownFunctionError } from './redis.ts';
+import type { BridgeSession } from './session.ts';
+import type { RequestStreams } from './streams.ts';
 
 export type RecoveryOptions = {
   commands: Redis;
   consumer: string;
-  session: Session;
-  streams: Streams;
-  inFlight: InFlight;
+  session: BridgeSession;
+  streams: RequestStreams;
+  inFlight: InFlightEntries;
   /** An entry is taken over after being idle for this long. Should be at most a third of the usual ttl. */
   claimIdleMs: number;
   /** A draining merger takes over no more entries. */
   isDraining: () => boolean;
-  onClaimed: (entry: Entry) => void;
+  onClaimed: (entry: BridgeEntry) => void;
 };
 
 type PendingEntry = { id: string; owner: string; deliveries: number };
@@ -34,11 +34,11 @@ const DEAD_AFTER_MS = 2500;
 const REMOVE_AFTER_MS = 10 * 60_000;
 
 /** Repairs broken streams, because a single one makes the read of all streams fail. */
-export async function guardStreams({ commands, session, streams }: RecoveryOptions): Promise<void> {
+export async function repairStreams({ commands, session, streams }: RecoveryOptions): Promise<void> {
   try {
     await streams.guard(commands);
   } catch (error) {
-    if (isUnknownFunction(error)) session.invalidate();
+    if (isUnknownFunctionError(error)) session.invalidate();
     else throw fromRedisError(error);
   }
 }
@@ -66,7 +66,7 @@ export async function claimAbandoned(options: RecoveryOptions): Promise<NextRoun
  * Renews the claims on this merger's own entries, so that a slow response is not mistaken for a dead merger. JUSTID
  * resets the idle time and does not count as a delivery.
  */
-export async function keepClaims({ commands, consumer, session, inFlight }: RecoveryOptions): Promise<void> {
+export async function renewClaims({ commands, consumer, session, inFlight }: RecoveryOptions): Promise<void> {
   await Promise.all(
     [...inFlight.byMaster()].map(([master, ids]) =>
       commands.call('XCLAIM', bridgeRequestKey(master), BRIDGE_GROUP, consumer, '0', ...ids, 'JUSTID'),
@@ -74,9 +74,9 @@ export async function keepClaims({ commands, consumer, session, inFlight }: Reco
   ).catch(createLostGroupHandler(session));
 }
 
-function createLostGroupHandler(session: Session): (error: unknown) => undefined {
+function createLostGroupHandler(session: BridgeSession): (error: unknown) => undefined {
   return (error) => {
-    if (!isNoGroup(error)) throw fromRedisError(error);
+    if (!isNoGroupError(error)) throw fromRedisError(error);
     session.invalidate();
   };
 }
@@ -136,7 +136,7 @@ function createOwnerCheck(master: string, options: RecoveryOptions) {
 /**
  * Removes dead mergers from the consumer groups once they have nothing pending. Failures are retried in the next round.
  */
-export async function removeDead(
+export async function removeDeadConsumers(
   { commands, streams, consumer }: Pick<RecoveryOptions, 'commands' | 'streams' | 'consumer'>,
   deadAfterMs = REMOVE_AFTER_MS,
 ): Promise<void> {
@@ -144,7 +144,9 @@ export async function removeDead(
     streams.masters.map(async (master) => {
       const names = [...(await readIdleTimes(commands, master)).keys()];
       const otherConsumers = names.filter((name) => name !== consumer);
-      await Promise.all(otherConsumers.map((name) => forgetConsumer(commands, master, name, deadAfterMs)));
+      await Promise.all(
+        otherConsumers.map((name) => removeIdleConsumer(commands, master, name, deadAfterMs)),
+      );
     }),
   );
 }

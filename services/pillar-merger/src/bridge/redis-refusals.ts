@@ -4,7 +4,10 @@ import type { Redis } from 'ioredis';
 import { createRedis, type RedisAddress } from './redis.ts';
 import { unlessAborted, withConnection } from './short-connection.ts';
 
-export type RefusalWatch = { look(round: { signal: AbortSignal }): Promise<void>; list(): RedisRefusal[] };
+export type RedisRefusalWatch = {
+  look(round: { signal: AbortSignal }): Promise<void>;
+  list(): RedisRefusal[];
+};
 
 type LogEntry = Readonly<Record<string, unknown>>;
 
@@ -21,10 +24,10 @@ const REQUIRED_COMMANDS: ReadonlySet<unknown> = new Set([
   'lpop',
 ]);
 
-export function createRefusalWatch(
+export function createRedisRefusalWatch(
   address: RedisAddress,
   listMasters: () => readonly string[],
-): RefusalWatch {
+): RedisRefusalWatch {
   let refusals: RedisRefusal[] = [];
   return {
     async look({ signal }) {

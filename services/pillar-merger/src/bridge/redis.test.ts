@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Redis } from 'ioredis';
-import { createVerdict } from '../verdict.ts';
+import { createConnectionStatus } from '../verdict.ts';
 import { checkRedis } from './check-redis.ts';
 import { fromRedisError } from './redis.ts';
 
@@ -33,7 +33,7 @@ const findProblems = async (redis: Redis): Promise<string> =>
 test('a fault counts as lasting only after 15 seconds without a success, whatever its reasons', (t) => {
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
-  const status = createVerdict(() => {});
+  const status = createConnectionStatus(() => {});
   const advanceBy = (ms: number) => {
     nowMs += ms;
     return status.lastingFault();

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
-import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
+import { type Backoff, computeBackoffMs } from '@colonnade/service-kit/backoff';
 import { checkKeyPair } from '@colonnade/service-kit/watch-files';
 import { Redis, type RedisOptions } from 'ioredis';
 
@@ -77,7 +77,7 @@ export function createRedis(
       return true;
     },
     retryStrategy(attempt) {
-      const waitMs = pauseMs || backoffMs(attempt, RECONNECT);
+      const waitMs = pauseMs || computeBackoffMs(attempt, RECONNECT);
       pauseMs = 0;
       return waitMs;
     },
@@ -200,12 +200,12 @@ export function isReplicaError(error: unknown): boolean {
   return error instanceof Error && /^(?:READONLY|MASTERDOWN) /u.test(error.message);
 }
 
-export function isNoGroup(error: unknown): boolean {
+export function isNoGroupError(error: unknown): boolean {
   return error instanceof Error && error.message.startsWith('NOGROUP');
 }
 
 /** True if Redis has lost the bridge's functions, after a restart or a flush. */
-export function isUnknownFunction(error: unknown): boolean {
+export function isUnknownFunctionError(error: unknown): boolean {
   return error instanceof Error && /Function not found/u.test(error.message);
 }
 

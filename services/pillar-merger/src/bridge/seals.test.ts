@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BRIDGE_EVENT, createBridgeKey, LIMITS, publicBridgeKey } from '@colonnade/contracts';
+import { BRIDGE_EVENT, createBridgeKey, derivePublicBridgeKey, LIMITS } from '@colonnade/contracts';
 import {
   BRIDGE_SUITE,
   openReply,
@@ -8,7 +8,7 @@ import {
   sealRequest,
   setUpSender,
 } from '@colonnade/contracts/bridge-seal';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { createByteBudget } from '../byte-budget.ts';
 import { handleEntry, MAX_DELIVERIES } from './handle-entry.ts';
@@ -16,7 +16,7 @@ import { createSealOpener } from './seals.ts';
 
 function createPair() {
   const privateKey = createBridgeKey();
-  return { privateKey, publicKey: publicBridgeKey(privateKey, 'the key') };
+  return { privateKey, publicKey: derivePublicBridgeKey(privateKey, 'the key') };
 }
 
 const [key, oldKey] = [createPair(), createPair()];
@@ -151,7 +151,7 @@ test('fuzz: a damaged request is refused, and the next valid one is answered', a
         'plain bad_request',
       );
     }),
-    { numRuns: generatedCases(4000) },
+    { numRuns: getCaseCount(4000) },
   );
   assert.equal(await askWith(seal), 'sealed ok');
 });

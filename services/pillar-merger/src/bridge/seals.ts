@@ -1,10 +1,10 @@
-import { type BridgeKeyUse, ColonnadeError, publicBridgeKey } from '@colonnade/contracts';
+import { type BridgeKeyUse, ColonnadeError, derivePublicBridgeKey } from '@colonnade/contracts';
 import {
   type BridgeKeyPair,
   bridgeKeyId,
-  headerOf,
   isSealed,
   openRequest,
+  readSealedHeader,
   type SealKeys,
   sealReply,
   setUpRecipient,
@@ -13,14 +13,14 @@ import { readPrivateText } from '@colonnade/service-kit';
 import { LRUCache } from 'lru-cache';
 
 /** A request's JSON. If the request was sealed, `seal` encrypts its reply. */
-export type Opened = { json: Buffer; seal?: (reply: string) => Buffer };
+export type OpenedRequest = { json: Buffer; seal?: (reply: string) => Buffer };
 
 /**
  * Decrypts a sealed request, or passes a plain one through.
  * @param master the owner of the stream that the request came from
  * @throws ColonnadeError `bad_request`, or `forbidden` for a plain request when sealing is required
  */
-export type OpenSeal = (master: string, request: Buffer) => Promise<Opened>;
+export type OpenSeal = (master: string, request: Buffer) => Promise<OpenedRequest>;
 
 type SealOptions = {
   /** The current key comes first. */
@@ -40,7 +40,7 @@ const MAX_CONTEXTS = 10_000;
 export function readBridgeKeys(files: readonly string[]): BridgeKeyPair[] {
   return files.map((file) => {
     const privateKey = readPrivateText(file, 'BRIDGE_KEY_FILES').trim();
-    return { privateKey, publicKey: publicBridgeKey(privateKey, file) };
+    return { privateKey, publicKey: derivePublicBridgeKey(privateKey, file) };
   });
 }
 
@@ -73,7 +73,7 @@ export function createSealOpener({ keys, requireSealed, onPlain, onKey }: SealOp
         'only sealed requests are answered: set bridge_key on the master',
       );
     }
-    const header = headerOf(request);
+    const header = readSealedHeader(request);
     if (header === undefined) throw createDecryptionError();
     const cacheKey = header.context + master;
     const cachedContext = contexts.get(cacheKey);

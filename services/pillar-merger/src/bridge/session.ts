@@ -1,14 +1,14 @@
 import { BRIDGE_ALIVE_KEY, ColonnadeError } from '@colonnade/contracts';
-import { within } from '@colonnade/service-kit';
+import { withTimeout } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
-import { createVerdict } from '../verdict.ts';
+import { createConnectionStatus } from '../verdict.ts';
 import { checkRedis } from './check-redis.ts';
 import { loadFunctions } from './functions.ts';
 import { fromRedisError, isReplicaError, ON_REPLICA_EVENT } from './redis.ts';
-import type { Streams } from './streams.ts';
+import type { RequestStreams } from './streams.ts';
 
 /** Tracks whether the bridge can use the Redis that it is connected to. */
-export type Session = Disposable & {
+export type BridgeSession = Disposable & {
   /**
    * Prepares the connection if necessary, and signals that a merger is alive. Never rejects, but sets `fault` on
    * failure.
@@ -28,7 +28,7 @@ export type Session = Disposable & {
   nowMs(): number;
 };
 
-export type SessionEvents = {
+export type SessionTelemetry = {
   refused(reason: string): void;
   /** Called once for each problem that the bridge can work with. */
   warned(reason: string): void;
@@ -38,11 +38,11 @@ export type SessionEvents = {
 
 type SessionOptions = {
   commands: Redis;
-  streams: Streams;
+  streams: RequestStreams;
   consumer: string;
   requireSealed: boolean;
   listMasters: () => Promise<readonly string[]>;
-  events: SessionEvents;
+  events: SessionTelemetry;
   /** Wakes the job that calls `beat`. */
   wake(): void;
 };
@@ -64,11 +64,11 @@ const ON_REPLICA_REASON =
  * Prepares each connection by checking settings and creating functions and groups before anything is read. It also
  * signals that a merger is alive, and keeps checking a misconfigured Redis.
  */
-export function createSession(options: SessionOptions): Session {
+export function createBridgeSession(options: SessionOptions): BridgeSession {
   const { commands, events, wake, requireSealed } = options;
   const loggedWarnings = new Set<string>();
   let isLeavingReplica = false;
-  const status = createVerdict(events.prepared);
+  const status = createConnectionStatus(events.prepared);
   let checkedAtMs = Number.NEGATIVE_INFINITY;
   let clock = { redisMs: Date.now(), atMs: performance.now() };
 
@@ -76,7 +76,8 @@ export function createSession(options: SessionOptions): Session {
     status.fail(reason, notify);
     checkedAtMs = Number.NEGATIVE_INFINITY;
   };
-  const relist = () => within(options.listMasters(), RELIST_TIMEOUT_MS, () => new Error('the store is slow'));
+  const relist = () =>
+    withTimeout(options.listMasters(), RELIST_TIMEOUT_MS, () => new Error('the store is slow'));
   const prepare = async (): Promise<void> => {
     const probesCommands = status.fault() !== undefined;
     const { faults, warnings } = await checkRedis(commands, { requireSealed, probesCommands });

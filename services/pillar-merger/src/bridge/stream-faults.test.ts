@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Refusal } from '../audit-records.ts';
-import { createStreamFaultRecorder } from './streams.ts';
+import type { MergeRefusal } from '../audit-records.ts';
+import { createStreamViolationRecorder } from './streams.ts';
 
 test('a flood is recorded immediately, then once a minute with a total for each master', () => {
-  const records: Refusal[] = [];
+  const records: MergeRefusal[] = [];
   let nowMs = 0;
-  const record = createStreamFaultRecorder(
+  const record = createStreamViolationRecorder(
     async (refusal) => void records.push(refusal),
     () => assert.fail(),
     () => nowMs,

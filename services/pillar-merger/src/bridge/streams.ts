@@ -1,9 +1,9 @@
 import { BRIDGE_MASTERS_KEY, bridgeRequestKey } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
-import type { Refusal } from '../audit-records.ts';
-import { guardStream, type StreamFault } from './functions.ts';
+import type { MergeRefusal } from '../audit-records.ts';
+import { guardStream, type StreamViolation } from './functions.ts';
 
-export type Streams = {
+export type RequestStreams = {
   readonly masters: readonly string[];
   /**
    * Sets the list to the estate's masters plus those that Redis remembers, so that a deleted master gets
@@ -20,10 +20,10 @@ export type Streams = {
 const DELETED_RETENTION_MS = 10 * 60_000;
 
 /** @param onViolation called only on the merger that repaired the stream */
-export function createStreams(
-  onViolation: (violation: StreamFault) => void,
+export function createRequestStreams(
+  onViolation: (violation: StreamViolation) => void,
   deletedRetentionMs: number = DELETED_RETENTION_MS,
-): Streams {
+): RequestStreams {
   let knownMasters: readonly string[] = [];
   /** The time at which each master's deletion was noticed. */
   const deletedSinceMs = new Map<string, number>();
@@ -87,11 +87,11 @@ const RECORD_INTERVAL_MS = 60_000;
  * then one a minute with a total while the problem lasts. Entries dropped after the last record appear only in the log
  * and the metrics.
  */
-export function createStreamFaultRecorder(
-  recordRefusal: (refusal: Refusal) => Promise<void>,
+export function createStreamViolationRecorder(
+  recordRefusal: (refusal: MergeRefusal) => Promise<void>,
   onError: (error: unknown) => void,
   now: () => number = () => performance.now(),
-): (violation: StreamFault) => void {
+): (violation: StreamViolation) => void {
   const stateByMaster = new Map<string, { atMs: number; dropped: number }>();
   return ({ master, kind, dropped }) => {
     const state = stateByMaster.get(master) ?? { atMs: Number.NEGATIVE_INFINITY, dropped: 0 };

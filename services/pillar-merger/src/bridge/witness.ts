@@ -1,6 +1,6 @@
-import { BRIDGE_FIT_KEY } from '@colonnade/contracts';
-import { within } from '@colonnade/service-kit';
-import type { Witness } from '@colonnade/service-kit/fitness';
+import { BRIDGE_HEALTHY_KEY } from '@colonnade/contracts';
+import { withTimeout } from '@colonnade/service-kit';
+import type { FitnessRegistry } from '@colonnade/service-kit/fitness';
 import type { Redis } from 'ioredis';
 
 /** Longer than the time between two checks, but shorter than a fault must last, in case all mergers share the fault. */
@@ -8,13 +8,14 @@ const FITNESS_TTL_MS = 5000;
 const REPLY_TIMEOUT_MS = 1000;
 
 /** Lets a merger that has lost NATS learn through Redis that another merger can answer the masters. */
-export function createWitness(commands: Redis, consumer: string): Witness {
+export function createFitnessRegistry(commands: Redis, consumer: string): FitnessRegistry {
   // A Redis that doesn't answer proves nothing, and the bridge reports the outage.
   const waitForReply = (command: Promise<string | null>) =>
-    within(command, REPLY_TIMEOUT_MS, () => new Error('Redis is slow')).catch(() => null);
+    withTimeout(command, REPLY_TIMEOUT_MS, () => new Error('Redis is slow')).catch(() => null);
   return {
     vouch: async () =>
-      void (await waitForReply(commands.set(BRIDGE_FIT_KEY, consumer, 'PX', FITNESS_TTL_MS))),
-    hasFitSibling: async () => ((await waitForReply(commands.get(BRIDGE_FIT_KEY))) ?? consumer) !== consumer,
+      void (await waitForReply(commands.set(BRIDGE_HEALTHY_KEY, consumer, 'PX', FITNESS_TTL_MS))),
+    hasFitSibling: async () =>
+      ((await waitForReply(commands.get(BRIDGE_HEALTHY_KEY))) ?? consumer) !== consumer,
   };
 }

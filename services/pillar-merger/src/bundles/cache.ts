@@ -1,27 +1,27 @@
-import type { BundleLabel, Call, kmsBundle } from '@colonnade/contracts';
+import type { BundleLabel, CallContext, kmsBundle } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { LRUCache } from 'lru-cache';
 import type { z } from 'zod';
-import { itemOf, type OpenFor, splitBatches } from '../open-secrets.ts';
+import { type SecretRequester, splitBatches, toKmsItem } from '../open-secrets.ts';
 
 /** Secrets from one scope that crypto-kms has encrypted together. */
 export type Bundle = { label: BundleLabel; sealed: Buffer };
 
 /** The secrets in a merge that share a scope and key version. `name` is their cache key. */
-export type Part = { name: string; records: readonly PillarRecord[] };
+export type SecretGroup = { name: string; records: readonly PillarRecord[] };
 
 export type BundleCache = {
   /**
    * Returns a part's bundles. There is only one unless the part is too large for a message.
    * @throws ColonnadeError from crypto-kms or the bus
    */
-  get(group: Part, requester: OpenFor, call: Call): Promise<readonly Bundle[]>;
-  forget(group: Part): void;
+  get(group: SecretGroup, requester: SecretRequester, call: CallContext): Promise<readonly Bundle[]>;
+  forget(group: SecretGroup): void;
 };
 
 type RequestBundle = (
   request: z.output<typeof kmsBundle.request>,
-  call: Call,
+  call: CallContext,
 ) => Promise<z.output<typeof kmsBundle.response>>;
 
 /** The overhead of a cache entry, in addition to its name and ciphertext. */
@@ -34,7 +34,7 @@ let lastSerial = 0;
 function getRecordIdentity(record: PillarRecord): { serial: number; place: string } {
   let identity = recordIdentities.get(record);
   if (identity === undefined) {
-    const { context, enc } = itemOf(record);
+    const { context, enc } = toKmsItem(record);
     const kid = (enc as { $enc: { kid?: unknown } | null }).$enc?.kid;
     identity = {
       serial: ++lastSerial,
@@ -46,7 +46,7 @@ function getRecordIdentity(record: PillarRecord): { serial: number; place: strin
 }
 
 /** Groups a merge's secrets into parts. Minions that get the same secrets from a scope share a part. */
-export function partsOf(secrets: readonly PillarRecord[]): Part[] {
+export function groupSecrets(secrets: readonly PillarRecord[]): SecretGroup[] {
   const recordsByGroup = Map.groupBy(secrets, (record) => getRecordIdentity(record).place);
   return Array.from(recordsByGroup.values(), (records) => ({
     name: records.map((record) => getRecordIdentity(record).serial).join(),
@@ -59,8 +59,12 @@ export function createBundleCache(requestBundle: RequestBundle, maxBytes: number
   const cache = new LRUCache<string, Promise<readonly Bundle[]>>({
     maxSize: Math.max(1, Math.floor(maxBytes)),
   });
-  const fetchBundles = async ({ name, records }: Part, { token, master, minionId }: OpenFor, call: Call) => {
-    const batches = splitBatches(records.map((record) => ({ item: itemOf(record) })));
+  const fetchBundles = async (
+    { name, records }: SecretGroup,
+    { token, master, minionId }: SecretRequester,
+    call: CallContext,
+  ) => {
+    const batches = splitBatches(records.map((record) => ({ item: toKmsItem(record) })));
     const bundles = await Promise.all(
       batches.map(async (batch) => {
         const { label, sealed_b64 } = await requestBundle(

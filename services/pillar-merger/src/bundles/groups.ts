@@ -1,34 +1,41 @@
 import { createDecipheriv } from 'node:crypto';
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
   type ErrorCode,
   type kmsRelease,
   LIMITS,
   parseMessage,
 } from '@colonnade/contracts';
-import { currentTrace } from '@colonnade/service-kit/spans';
+import { getCurrentTrace } from '@colonnade/service-kit/spans';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
-import type { OpenFor } from '../open-secrets.ts';
+import type { SecretRequester } from '../open-secrets.ts';
 import type { Bundle } from './cache.ts';
 
 /** The facts about a merge that crypto-kms checks and audits. */
-export type MergeFacts = OpenFor & { pillarenv: string; clock: number };
+export type MergeFacts = SecretRequester & { pillarenv: string; clock: number };
 
 /**
  * Has crypto-kms audit a merge, and decrypts its bundles.
  * @returns the values of all bundles, in order
  * @throws ColonnadeError from crypto-kms or the bus, or `decrypt_failed` if a key doesn't match
  */
-export type OpenBundles = (merge: MergeFacts, bundles: readonly Bundle[], call: Call) => Promise<Value[]>;
+export type OpenBundles = (
+  merge: MergeFacts,
+  bundles: readonly Bundle[],
+  call: CallContext,
+) => Promise<Value[]>;
 
 type ReleaseRequest = z.output<typeof kmsRelease.request>;
-type ReleaseKeys = (request: ReleaseRequest, call: Call) => Promise<z.output<typeof kmsRelease.response>>;
+type ReleaseKeys = (
+  request: ReleaseRequest,
+  call: CallContext,
+) => Promise<z.output<typeof kmsRelease.response>>;
 type BatchMember = {
   merge: MergeFacts;
   bundles: readonly Bundle[];
-  call: Call;
+  call: CallContext;
   traceparent: string | undefined;
   opened: PromiseWithResolvers<Value[]>;
 };
@@ -41,7 +48,7 @@ const MAX_WAIT_MS = 10;
 const [NONCE_BYTES, TAG_BYTES] = [12, 16];
 
 /** Sends concurrent merges in one message. Keys and values are kept only for the lifetime of their group. */
-export function createGroups(release: ReleaseKeys): OpenBundles {
+export function createReleaseBatcher(release: ReleaseKeys): OpenBundles {
   let members: BatchMember[] = [];
   let bundleCount = 0;
   let inFlight: Promise<void> | undefined;
@@ -63,7 +70,7 @@ export function createGroups(release: ReleaseKeys): OpenBundles {
       else timer = setTimeout(flush, MAX_WAIT_MS);
     }
     const opened = Promise.withResolvers<Value[]>();
-    members.push({ merge, bundles, call, traceparent: currentTrace()?.traceparent, opened });
+    members.push({ merge, bundles, call, traceparent: getCurrentTrace()?.traceparent, opened });
     bundleCount += bundles.length;
     return opened.promise;
   };

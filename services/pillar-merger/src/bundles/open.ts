@@ -1,17 +1,17 @@
 import type { Bus } from '@colonnade/bus';
 import {
-  type Call,
+  type CallContext,
   kmsBundle,
   kmsRelease,
   remainingMs,
-  restoreOrder,
+  restoreKeyOrder,
   toColonnadeError,
 } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { kmsError } from '../open-secrets.ts';
-import { createBundleCache, type Part, partsOf } from './cache.ts';
-import { createGroups, type MergeFacts } from './groups.ts';
+import { toKmsError } from '../open-secrets.ts';
+import { createBundleCache, groupSecrets, type SecretGroup } from './cache.ts';
+import { createReleaseBatcher, type MergeFacts } from './groups.ts';
 
 /**
  * Decrypts a merge's secrets from their bundles. On success, crypto-kms has audited the merge.
@@ -21,7 +21,7 @@ import { createGroups, type MergeFacts } from './groups.ts';
 export type OpenFromBundles = (
   secrets: readonly PillarRecord[],
   merge: MergeFacts,
-  call: Call,
+  call: CallContext,
 ) => Promise<ReadonlyMap<PillarRecord, Value> | undefined>;
 
 /** During an upgrade, crypto-kms or the NATS permissions may not support bundles yet. Try again after this long. */
@@ -32,23 +32,23 @@ const MIN_REMAINING_MS = 5;
 /** @param maxBytes the size of the cache of encrypted bundles */
 export function createBundleOpener(bus: Pick<Bus, 'request'>, maxBytes: number): OpenFromBundles {
   const cache = createBundleCache((request, call) => bus.request(kmsBundle, request, call), maxBytes);
-  const openBundles = createGroups((request, call) => bus.request(kmsRelease, request, call));
+  const openBundles = createReleaseBatcher((request, call) => bus.request(kmsRelease, request, call));
   let pausedUntilMs = 0;
   return async (secrets, merge, call) => {
     if (performance.now() < pausedUntilMs) return undefined;
-    let groups: Part[] = [];
+    let groups: SecretGroup[] = [];
     try {
-      groups = partsOf(secrets);
+      groups = groupSecrets(secrets);
       const bundles = await Promise.all(groups.map((group) => cache.get(group, merge, call)));
       const values = await openBundles(merge, bundles.flat(), call);
       return new Map(
         groups
           .flatMap(({ records }) => records)
-          .map((record, i) => [record, restoreOrder(values[i] as Value, record.value)]),
+          .map((record, i) => [record, restoreKeyOrder(values[i] as Value, record.value)]),
       );
     } catch (cause) {
       const error = toColonnadeError(cause);
-      if (remainingMs(call) < MIN_REMAINING_MS) throw kmsError(error);
+      if (remainingMs(call) < MIN_REMAINING_MS) throw toKmsError(error);
       if (error.code === 'decrypt_failed') groups.forEach(cache.forget);
       if (error.code === 'unavailable' || error.code === 'bus_unavailable')
         pausedUntilMs = performance.now() + PAUSE_MS;

@@ -3,9 +3,9 @@ import { beforeEach, mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { createByteBudget } from '../byte-budget.ts';
-import type { Claim } from './claims.ts';
-import { handleMessage, type MessageDeps, type Request } from './handle-message.ts';
-import { createPlaces } from './places.ts';
+import type { ClaimState } from './claims.ts';
+import { handleMessage, type MessageDeps, type SaltBoxRequest } from './handle-message.ts';
+import { createSemaphore } from './places.ts';
 
 mock.method(performance, 'now', () => 10_000);
 mock.timers.enable({ apis: ['setTimeout'] });
@@ -15,7 +15,7 @@ beforeEach(() => {
   steps = [];
 });
 
-const buildRequest = (minionId: string): Request => ({
+const buildRequest = (minionId: string): SaltBoxRequest => ({
   replyTo: minionId,
   correlationId: undefined,
   master: 'm1',
@@ -24,7 +24,7 @@ const buildRequest = (minionId: string): Request => ({
   startedMs: performance.now(),
 });
 
-function createDeps(overrides: Partial<MessageDeps> = {}, claims: Claim[] = []): MessageDeps {
+function createDeps(overrides: Partial<MessageDeps> = {}, claims: ClaimState[] = []): MessageDeps {
   return {
     budget: createByteBudget(1),
     async answer({ minionId }) {
@@ -39,7 +39,7 @@ function createDeps(overrides: Partial<MessageDeps> = {}, claims: Claim[] = []):
         return 'heard';
       },
     },
-    places: createPlaces(1),
+    places: createSemaphore(1),
     claimed: new Set(),
     lookEveryMs: 200,
     onTakenOver: () => void steps.push('taken over'),
@@ -63,7 +63,7 @@ test('requests get a slot in the order in which they arrived', async () => {
 test('a request that gets no slot is audited and then refused in time', async () => {
   const outcome = await advanceAndWait(
     2000,
-    handleMessage(buildRequest('a'), createDeps({ places: createPlaces(0) })),
+    handleMessage(buildRequest('a'), createDeps({ places: createSemaphore(0) })),
   );
   assert.equal(outcome.code, 'overloaded');
   assert.deepEqual(steps, ['record overloaded', 'publish a overloaded']);

@@ -1,34 +1,34 @@
 import { type BridgeErrorCode, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
-import { pause, within } from '@colonnade/service-kit';
-import { inSpan } from '@colonnade/service-kit/spans';
-import type { MergeAnswer } from '../answer-merge.ts';
-import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
+import { pause, withTimeout } from '@colonnade/service-kit';
+import { withSpan } from '@colonnade/service-kit/spans';
+import type { MergeResult } from '../answer-merge.ts';
+import { auditRefusal, type MergeHandler, mergeTimeoutError, TIMEOUT_MARGIN_MS } from '../answering.ts';
 import { toBridgeError } from '../bridge/messages.ts';
 import type { Reservation } from '../byte-budget.ts';
-import type { Claims } from './claims.ts';
-import { errorText, type Message, successText } from './messages.ts';
-import type { Places } from './places.ts';
+import type { RequestClaims } from './claims.ts';
+import { formatErrorReply, formatSuccessReply, type SaltBoxMessage } from './messages.ts';
+import type { Semaphore } from './places.ts';
 
 /** A message, with its master's token and its arrival time from `performance.now()`. */
-export type Request = Message & { token: string; startedMs: number };
+export type SaltBoxRequest = SaltBoxMessage & { token: string; startedMs: number };
 
 /**
  * A request's outcome on this merger. `late` means that the master had stopped waiting, and `lost` that Redis failed.
  */
-export type Outcome = {
+export type SaltBoxOutcome = {
   code: 'ok' | BridgeErrorCode | 'other_merger' | 'late' | 'lost';
   error?: ColonnadeError | undefined;
-  answer?: MergeAnswer | undefined;
+  answer?: MergeResult | undefined;
 };
 
-export type MessageDeps = Answering & {
-  claims: Claims;
-  places: Places;
+export type MessageDeps = MergeHandler & {
+  claims: RequestClaims;
+  places: Semaphore;
   /** The reply channels of the requests that this merger is handling. A job renews their claims. */
   claimed: Set<string>;
   /** How often to check on a request that another merger holds. */
   lookEveryMs: number;
-  onTakenOver(request: Request): void;
+  onTakenOver(request: SaltBoxRequest): void;
 };
 
 /** Salt.Box's master waits three seconds and doesn't retry, so this leaves half a second for the round trip. */
@@ -37,7 +37,7 @@ const BUDGET_MS = 2500;
 const QUEUE_TIMEOUT_MS = 2000;
 
 /** Answers a request, or watches it until another merger has answered. Never throws. */
-export async function handleMessage(request: Request, deps: MessageDeps): Promise<Outcome> {
+export async function handleMessage(request: SaltBoxRequest, deps: MessageDeps): Promise<SaltBoxOutcome> {
   const ageMs = () => performance.now() - request.startedMs;
   try {
     for (let wasHeld = false; ageMs() < BUDGET_MS; wasHeld = true) {
@@ -61,14 +61,18 @@ export async function handleMessage(request: Request, deps: MessageDeps): Promis
   }
 }
 
-async function replyInSpan(request: Request, hasSlot: boolean, deps: MessageDeps): Promise<Outcome> {
+async function replyInSpan(
+  request: SaltBoxRequest,
+  hasSlot: boolean,
+  deps: MessageDeps,
+): Promise<SaltBoxOutcome> {
   const attributes = {
     'colonnade.master': request.master,
     'colonnade.minion': getValidQuery(request)?.minionId,
   };
   deps.claimed.add(request.replyTo);
   try {
-    return await inSpan(
+    return await withSpan(
       'merge',
       { kind: 'server', attributes },
       () => reply(request, hasSlot, deps),
@@ -79,7 +83,7 @@ async function replyInSpan(request: Request, hasSlot: boolean, deps: MessageDeps
   }
 }
 
-async function reply(request: Request, hasSlot: boolean, deps: MessageDeps): Promise<Outcome> {
+async function reply(request: SaltBoxRequest, hasSlot: boolean, deps: MessageDeps): Promise<SaltBoxOutcome> {
   const receivedAtMs = performance.timeOrigin + request.startedMs;
   using reservation = deps.budget.open();
   let error: ColonnadeError | undefined;
@@ -87,8 +91,8 @@ async function reply(request: Request, hasSlot: boolean, deps: MessageDeps): Pro
     async (cause) => {
       const { minionId, pillarenv } = getValidQuery(request) ?? {};
       const refusal = { master: request.master, minionId, pillarenv, receivedAtMs };
-      error = await onRecord(toColonnadeError(cause), refusal, deps);
-      return { text: errorText(request, error), answer: undefined };
+      error = await auditRefusal(toColonnadeError(cause), refusal, deps);
+      return { text: formatErrorReply(request, error), answer: undefined };
     },
   );
   const publishResult = await deps.claims.publish(request.replyTo, text);
@@ -98,7 +102,7 @@ async function reply(request: Request, hasSlot: boolean, deps: MessageDeps): Pro
 }
 
 async function merge(
-  request: Request,
+  request: SaltBoxRequest,
   hasSlot: boolean,
   receivedAtMs: number,
   reservation: Reservation,
@@ -112,16 +116,16 @@ async function merge(
   if (remainingMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   // Don't register the minion, because the request doesn't say whether the master has accepted its key.
   const mergeRequest = { ...asked, token, master, register: false, receivedAtMs };
-  const answer = await within(
+  const answer = await withTimeout(
     deps.answer(mergeRequest, startCall(remainingMs), reservation),
-    remainingMs + GUARD_MS,
-    outOfTime,
+    remainingMs + TIMEOUT_MARGIN_MS,
+    mergeTimeoutError,
   );
-  const text = successText(request, answer);
+  const text = formatSuccessReply(request, answer);
   reservation.correct(text.length);
   return { text, answer };
 }
 
-function getValidQuery({ asked }: Message) {
+function getValidQuery({ asked }: SaltBoxMessage) {
   return asked instanceof ColonnadeError ? undefined : asked;
 }

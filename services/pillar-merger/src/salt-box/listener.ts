@@ -1,18 +1,23 @@
 import { LIMITS, toColonnadeError } from '@colonnade/contracts';
-import type { Answering } from '../answering.ts';
+import type { MergeHandler } from '../answering.ts';
 import { createRedis, type RedisAddress } from '../bridge/redis.ts';
 import { createMergerName } from '../merger-name.ts';
-import { createClaims } from './claims.ts';
-import { handleMessage, type MessageDeps, type Outcome, type Request } from './handle-message.ts';
-import { readMessage } from './messages.ts';
-import { createPlaces } from './places.ts';
-import { openSubscription, type Subscription, type SubscriptionEvents } from './subscription.ts';
-import { readToken } from './tokens.ts';
+import { createRequestClaims } from './claims.ts';
+import {
+  handleMessage,
+  type MessageDeps,
+  type SaltBoxOutcome,
+  type SaltBoxRequest,
+} from './handle-message.ts';
+import { parseSaltBoxMessage } from './messages.ts';
+import { createSemaphore } from './places.ts';
+import { openSubscription, type SaltBoxSubscription, type SubscriptionTelemetry } from './subscription.ts';
+import { readMasterToken } from './tokens.ts';
 
 /** Why a message gets no reply from this merger. */
-export type Dropped = 'unreadable' | 'no_token' | 'overloaded';
+export type DropReason = 'unreadable' | 'no_token' | 'overloaded';
 
-type ListenerOptions = Answering & {
+type ListenerOptions = MergeHandler & {
   redis: RedisAddress;
   tokensDir: string;
   concurrency: number;
@@ -21,15 +26,15 @@ type ListenerOptions = Answering & {
   wake(): void;
   /** While this is true, the listener leaves new messages to the other mergers, which receive them too. */
   standsDown(): boolean;
-  events: SubscriptionEvents & {
-    dropped(reason: Dropped, facts: { master?: string; reason?: string }): void;
-    takenOver(request: Pick<Request, 'master'>): void;
-    ended(request: Pick<Request, 'master' | 'startedMs' | 'asked'>, outcome: Outcome): void;
+  events: SubscriptionTelemetry & {
+    dropped(reason: DropReason, facts: { master?: string; reason?: string }): void;
+    takenOver(request: Pick<SaltBoxRequest, 'master'>): void;
+    ended(request: Pick<SaltBoxRequest, 'master' | 'startedMs' | 'asked'>, outcome: SaltBoxOutcome): void;
   };
 };
 
 export type SaltBoxListener = Disposable &
-  Pick<Subscription, 'beat' | 'vitals'> & {
+  Pick<SaltBoxSubscription, 'beat' | 'vitals'> & {
     /** Renews the claims on the requests that this merger is handling. Never rejects. */
     renewClaims(): Promise<void>;
     renewEveryMs: number;
@@ -49,14 +54,14 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
   const commands = createRedis(redis, 'commands', name);
   const subscriber = createRedis(redis, 'subscriber', name);
   const leaseMs = Math.min(options.claimIdleMs, MAX_LEASE_MS);
-  const claims = createClaims(commands, name, leaseMs);
+  const claims = createRequestClaims(commands, name, leaseMs);
   const subscription = openSubscription({ commands, subscriber, claims, events, wake });
   const deps: MessageDeps = {
     budget: options.budget,
     answer: options.answer,
     recordRefusal: options.recordRefusal,
     claims,
-    places: createPlaces(options.concurrency),
+    places: createSemaphore(options.concurrency),
     claimed: new Set(),
     lookEveryMs: Math.ceil(leaseMs / 3),
     onTakenOver: events.takenOver,
@@ -103,13 +108,13 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
  * Returns undefined for a message that should be ignored. A merger without the master's token doesn't reply, since
  * another merger may have the token.
  */
-function readRequest(bytes: Buffer, { tokensDir, events }: ListenerOptions): Request | undefined {
+function readRequest(bytes: Buffer, { tokensDir, events }: ListenerOptions): SaltBoxRequest | undefined {
   const startedMs = performance.now();
-  const message = readMessage(bytes);
+  const message = parseSaltBoxMessage(bytes);
   if (message === undefined) return void events.dropped('unreadable', {});
   const { master } = message;
   try {
-    return { ...message, token: readToken(tokensDir, master), startedMs };
+    return { ...message, token: readMasterToken(tokensDir, master), startedMs };
   } catch (error) {
     return void events.dropped('no_token', { master, reason: toColonnadeError(error).message });
   }

@@ -2,10 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { parseValue } from '@colonnade/value';
-import { errorText, type Message, readMessage, successText } from './messages.ts';
+import {
+  formatErrorReply,
+  formatSuccessReply,
+  parseSaltBoxMessage,
+  type SaltBoxMessage,
+} from './messages.ts';
 
 const REPLY_TO = 'NOpTXOBHk4cbvkKJzsjZAs';
-const MESSAGE: Message = {
+const MESSAGE: SaltBoxMessage = {
   replyTo: REPLY_TO,
   correlationId: 'cd38',
   master: 'm1',
@@ -15,11 +20,11 @@ const MESSAGE: Message = {
 function read(body: object, headers: object = {}) {
   const data = JSON.stringify({ master: 'm1', minion_id: 'web-1', ...body });
   const envelope = { data, headers: { correlation_id: 'cd38', reply_to: REPLY_TO, ...headers } };
-  return readMessage(Buffer.from(JSON.stringify(envelope)));
+  return parseSaltBoxMessage(Buffer.from(JSON.stringify(envelope)));
 }
 
 const buildReplyData = (json: string) =>
-  JSON.parse(successText(MESSAGE, { clock: 1, pillar: { a: parseValue(json) }, marked: ['a'] })).data;
+  JSON.parse(formatSuccessReply(MESSAGE, { clock: 1, pillar: { a: parseValue(json) }, marked: ['a'] })).data;
 
 test('spaces are trimmed from a pillarenv, and an empty one means base', () => {
   for (const pillarenv of [undefined, null, '', ' , ', ' base ,'])
@@ -37,7 +42,7 @@ test('a message is unreadable if it could select an arbitrary file or channel, o
     assert.equal(read({}, { reply_to: replyTo }), undefined, replyTo);
   assert.equal(read({ more: 'x'.repeat(LIMITS.bridgeRequestBytes) }), undefined);
   for (const text of ['', 'null', '{"data":{}}', '\x89BIN'])
-    assert.equal(readMessage(Buffer.from(text)), undefined);
+    assert.equal(parseSaltBoxMessage(Buffer.from(text)), undefined);
 });
 
 test('an invalid minion id or pillarenv gets an error reply', () => {
@@ -45,7 +50,7 @@ test('an invalid minion id or pillarenv gets an error reply', () => {
     const query = read(body)?.asked;
     assert.ok(query instanceof ColonnadeError);
     assert.match(
-      JSON.parse(JSON.parse(errorText(MESSAGE, query)).data).error,
+      JSON.parse(JSON.parse(formatErrorReply(MESSAGE, query)).data).error,
       /^bad_request: .*(minion_id|pillarenv)/u,
     );
   }
@@ -71,5 +76,5 @@ test('number keys and bytes cause an error that names the pillar, instead of cha
 
 test('a pillar over the limit is an error', () => {
   const pillar = { a: 'x'.repeat(LIMITS.bridgeReplyBytes) };
-  assert.throws(() => successText(MESSAGE, { clock: 1, pillar }), { code: 'too_large' });
+  assert.throws(() => formatSuccessReply(MESSAGE, { clock: 1, pillar }), { code: 'too_large' });
 });

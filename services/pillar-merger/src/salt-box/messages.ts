@@ -8,14 +8,14 @@ import {
   zPillarenvRequest,
 } from '@colonnade/contracts';
 import { BASE_ENV } from '@colonnade/merge';
-import { entriesOf, isMapping, keepJson, orderedText, type Value } from '@colonnade/value';
-import { contentOf, readKey, tagOf } from '@colonnade/value/outline';
+import { attachRawJson, isMapping, orderedEntries, stringifyOrdered, type Value } from '@colonnade/value';
+import { decodeOutlineKey, getMarkerContent, getMarkerTag } from '@colonnade/value/outline';
 import { z } from 'zod';
-import type { MergeAnswer } from '../answer-merge.ts';
-import { checkReplySize, failureOf, pillarText } from '../bridge/messages.ts';
+import type { MergeResult } from '../answer-merge.ts';
+import { checkReplySize, serializePillar, toTracedBridgeError } from '../bridge/messages.ts';
 
 /** A message that can be replied to, even if the reply is an error. */
-export type Message = {
+export type SaltBoxMessage = {
   /** The channel on which the master waits. It also identifies the request. */
   replyTo: string;
   correlationId: string | undefined;
@@ -42,7 +42,7 @@ const zPillarQuery = z.object({
 });
 
 /** Returns undefined if the message is too long, or lacks a valid master or reply channel. */
-export function readMessage(bytes: Buffer): Message | undefined {
+export function parseSaltBoxMessage(bytes: Buffer): SaltBoxMessage | undefined {
   if (bytes.length > LIMITS.bridgeRequestBytes) return undefined;
   try {
     const { data, headers } = zEnvelope.parse(JSON.parse(bytes.toString('utf8')));
@@ -59,7 +59,7 @@ export function readMessage(bytes: Buffer): Message | undefined {
   }
 }
 
-function parseQuery(body: unknown): Message['asked'] {
+function parseQuery(body: unknown): SaltBoxMessage['asked'] {
   try {
     const { minion_id: minionId, pillarenv } = decodeTree(zPillarQuery, body);
     const envs = (pillarenv ?? '').split(',').map((env) => env.trim());
@@ -71,19 +71,23 @@ function parseQuery(body: unknown): Message['asked'] {
 }
 
 /** @throws ColonnadeError `too_large`, or `bad_request` for number keys and bytes */
-export function successText(message: Message, { pillar, marked = [] }: MergeAnswer): string {
+export function formatSuccessReply(message: SaltBoxMessage, { pillar, marked = [] }: MergeResult): string {
   const plain = { ...pillar };
-  for (const name of marked) plain[name] = keepJson({}, toPlainJson(name, pillar[name] ?? null));
-  return formatEnvelope(message, checkReplySize(pillarText(plain)), null);
+  for (const name of marked) plain[name] = attachRawJson({}, toPlainJson(name, pillar[name] ?? null));
+  return formatEnvelope(message, checkReplySize(serializePillar(plain)), null);
 }
 
 /** The master raises an exception if `error` is not empty. */
-export function errorText(message: Message, error: ColonnadeError): string {
-  const { code, message: reason } = failureOf(error);
+export function formatErrorReply(message: SaltBoxMessage, error: ColonnadeError): string {
+  const { code, message: reason } = toTracedBridgeError(error);
   return formatEnvelope(message, '{}', `${code}: ${reason}`);
 }
 
-function formatEnvelope({ master, correlationId }: Message, pillars: string, error: string | null): string {
+function formatEnvelope(
+  { master, correlationId }: SaltBoxMessage,
+  pillars: string,
+  error: string | null,
+): string {
   return JSON.stringify({
     data: `{"master":${JSON.stringify(master)},"pillars":${pillars},"error":${JSON.stringify(error)}}`,
     headers: { correlation_id: correlationId, 'content-type': 'application/json' },
@@ -93,14 +97,14 @@ function formatEnvelope({ master, correlationId }: Message, pillars: string, err
 /** Serializes a resolved outline. Python reads integers of any size, but JSON has no number keys or bytes. */
 function toPlainJson(name: string, outline: Value): string {
   if (Array.isArray(outline)) return `[${outline.map((item) => toPlainJson(name, item)).join(',')}]`;
-  if (!isMapping(outline)) return orderedText(outline);
-  const tag = tagOf(outline);
-  if (tag === '!int') return String(contentOf(outline));
+  if (!isMapping(outline)) return stringifyOrdered(outline);
+  const tag = getMarkerTag(outline);
+  if (tag === '!int') return String(getMarkerContent(outline));
   if (tag !== undefined) throw createNotJsonError(name, 'bytes');
-  const members = entriesOf(outline).map(([rawKey, value]) => {
-    const key = readKey(rawKey);
+  const members = orderedEntries(outline).map(([rawKey, value]) => {
+    const key = decodeOutlineKey(rawKey);
     if (typeof key !== 'string') throw createNotJsonError(name, 'a number key');
-    return `${orderedText(key)}:${toPlainJson(name, value)}`;
+    return `${stringifyOrdered(key)}:${toPlainJson(name, value)}`;
   });
   return `{${members.join(',')}}`;
 }

@@ -1,11 +1,11 @@
 /** A semaphore that grants slots in the order in which they were requested. */
-export type Places = {
+export type Semaphore = {
   /** Returns false if no slot became free within `waitMs`. */
   take(waitMs: number): Promise<boolean>;
   giveBack(): void;
 };
 
-export function createPlaces(count: number): Places {
+export function createSemaphore(count: number): Semaphore {
   let freeSlots = count;
   const waiters = new Set<(hasSlot: boolean) => void>();
   return {

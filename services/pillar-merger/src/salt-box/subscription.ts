@@ -1,23 +1,23 @@
 import { randomBytes } from 'node:crypto';
-import { BRIDGE_EVENT, type OwnVitals } from '@colonnade/contracts';
+import { BRIDGE_EVENT, type ServiceVitals } from '@colonnade/contracts';
 import type { Redis } from 'ioredis';
 import { fromRedisError, ON_REPLICA_EVENT } from '../bridge/redis.ts';
-import { createVerdict } from '../verdict.ts';
-import type { Claims } from './claims.ts';
+import { createConnectionStatus } from '../verdict.ts';
+import type { RequestClaims } from './claims.ts';
 
 /** Tracks whether this merger is subscribed to Salt.Box's channel and allowed to reply. */
-export type Subscription = Disposable & {
+export type SaltBoxSubscription = Disposable & {
   /** Subscribes, and detects a hung connection. Never rejects, but sets `fault` on failure. */
   beat(): Promise<void>;
   /** The reason why the subscription is not working, if any. */
   fault(): string | undefined;
   /** The fault, or else the channel's number of subscribers at the last beat. */
-  vitals(): OwnVitals;
+  vitals(): ServiceVitals;
   /** Reports a failed command, so that the next beat checks the permissions again. */
   fail(error: unknown): void;
 };
 
-export type SubscriptionEvents = {
+export type SubscriptionTelemetry = {
   subscribed(): void;
   unusable(reason: string): void;
   uncounted(reason: string): void;
@@ -26,21 +26,21 @@ export type SubscriptionEvents = {
 type SubscriptionOptions = {
   commands: Redis;
   subscriber: Redis;
-  claims: Claims;
-  events: SubscriptionEvents;
+  claims: RequestClaims;
+  events: SubscriptionTelemetry;
   /** Wakes the job that calls `beat`. */
   wake(): void;
 };
 
 /** Opens both connections without waiting, because Redis may start later. Disposing closes only the subscriber. */
-export function openSubscription(options: SubscriptionOptions): Subscription {
+export function openSubscription(options: SubscriptionOptions): SaltBoxSubscription {
   const { commands, subscriber, claims, events, wake } = options;
-  const status = createVerdict(events.subscribed);
+  const status = createConnectionStatus(events.subscribed);
   let isOpen = true;
   const fail = (error: unknown): void => {
     if (isOpen) status.fail(fromRedisError(error).message, events.unusable);
   };
-  const countStatus = createVerdict(() => {});
+  const countStatus = createConnectionStatus(() => {});
   let subscribers: number | undefined;
   // A Redis user that was set up before 0.4.0 may not count, which must not keep the merger from answering.
   const countSubscribers = async (): Promise<void> => {

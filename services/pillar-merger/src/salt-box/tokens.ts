@@ -10,7 +10,7 @@ const TOKEN_PATTERN = /^[\w-]+\.[\w-]+\.[\w-]+$/u;
  * @param master a valid master id, which cannot escape the folder
  * @throws ColonnadeError `misconfigured`, naming the file
  */
-export function readToken(dir: string, master: string): string {
+export function readMasterToken(dir: string, master: string): string {
   const file = path.join(dir, master);
   const token = readPrivateText(file, SETTING).trim();
   // Check the format, because the caller chooses the file name and the folder may hold other secrets.

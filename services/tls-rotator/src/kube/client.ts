@@ -199,7 +199,7 @@ function parseErrorResponse(method: string, path: string, status: number, text: 
   } catch {
     // A body that is not JSON comes from a load balancer, so only the status is known.
   }
-  return kubeError(`${method} ${path}`, status, kubeStatus);
+  return toKubeError(`${method} ${path}`, status, kubeStatus);
 }
 
 /** Matches the forms in which an admission message might quote a key: PEM, base64 and byte lists. */
@@ -218,7 +218,7 @@ function describeSecretRefusal(status: number, { message = '', details }: KubeSt
 }
 
 /** Converts an API server's error status and reason into a ColonnadeError. */
-export function kubeError(operation: string, status: number, kubeStatus: KubeStatus): ColonnadeError {
+export function toKubeError(operation: string, status: number, kubeStatus: KubeStatus): ColonnadeError {
   const code = ERROR_CODE_BY_STATUS[status] ?? 'unavailable';
   const message = (
     operation.includes('/secrets') ? describeSecretRefusal(status, kubeStatus) : (kubeStatus.message ?? '')
@@ -250,28 +250,28 @@ export type ObjectMeta = {
 };
 
 export type KubeObject = { kind?: string; apiVersion?: string; metadata: ObjectMeta };
-export type Secret = KubeObject & {
+export type KubeSecret = KubeObject & {
   type?: string;
   immutable?: boolean;
   data?: Readonly<Record<string, string>>;
 };
-export type Namespace = KubeObject & { status?: { phase?: string } };
+export type KubeNamespace = KubeObject & { status?: { phase?: string } };
 export type KubeNode = KubeObject & { status?: { addresses?: readonly { type: string; address: string }[] } };
 export type KubeList<T> = { metadata: { resourceVersion: string; continue?: string }; items: readonly T[] };
 
-export const GROUP = 'tls.dropapp.ru';
-export const VERSION = 'v1alpha1';
-export const INGRESS_TLS_PATH = `/apis/${GROUP}/${VERSION}/ingresstlses`;
+export const API_GROUP = 'tls.dropapp.ru';
+export const API_VERSION = 'v1alpha1';
+export const INGRESS_TLS_PATH = `/apis/${API_GROUP}/${API_VERSION}/ingresstlses`;
 /** Marks a Secret as created by us. The value is the UID of its IngressTLS. */
-export const CREATED_FOR = `${GROUP}/created-for`;
-export const FINALIZER = `${GROUP}/finish`;
+export const CREATED_FOR_ANNOTATION = `${API_GROUP}/created-for`;
+export const FINALIZER = `${API_GROUP}/finish`;
 /** Changing this annotation restarts a stopped rollout. */
-export const RETRY = `${GROUP}/retry`;
+export const RETRY_ANNOTATION = `${API_GROUP}/retry`;
 /**
  * An IngressTLS annotation that approves a certificate that is self-signed or no longer covers some hosts. The value is
  * the certificate's SHA-256.
  */
-export const CONFIRM = `${GROUP}/confirm`;
+export const CONFIRM_ANNOTATION = `${API_GROUP}/confirm`;
 
 export function secretPath(namespace: string, name?: string): string {
   const base = `/api/v1/namespaces/${encodeURIComponent(namespace)}/secrets`;

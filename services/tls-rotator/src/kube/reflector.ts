@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
-import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
-import { type KubeClient, type KubeList, type KubeObject, type KubeStatus, kubeError } from './client.ts';
+import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backoff';
+import { type KubeClient, type KubeList, type KubeObject, type KubeStatus, toKubeError } from './client.ts';
 import { createObjectCache } from './object-cache.ts';
 
 export type ReflectorOptions<T> = {
@@ -16,10 +16,10 @@ export type ReflectorOptions<T> = {
   relistMs: number;
   /** A watch that stays open but silent for this long is considered dead. */
   silenceMs: number;
-  watcher: ReflectorWatcher;
+  watcher: ReflectorTelemetry;
 };
 
-export type ReflectorWatcher = {
+export type ReflectorTelemetry = {
   relisted(path: string): void;
   watchSilent(path: string): void;
   watchFailed(path: string, error: ColonnadeError): void;
@@ -68,7 +68,7 @@ export function startReflector<T>(client: KubeClient, options: ReflectorOptions<
       firstList.resolve();
     },
   };
-  const telemetry: ReflectorWatcher = {
+  const telemetry: ReflectorTelemetry = {
     ...options.watcher,
     watchFailed(path, error) {
       options.watcher.watchFailed(path, error);
@@ -121,7 +121,7 @@ async function listAndWatch<T>(
       // After a 410 Gone, list again immediately.
       if (error.code === 'expired') continue;
       options.watcher.watchFailed(options.path, error);
-      await pause(backoffMs(failures, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
+      await pause(computeBackoffMs(failures, { firstMs: 200, maxMs: 30_000, jitter: STANDARD_JITTER }), stop);
     }
   }
 }
@@ -160,7 +160,7 @@ async function watchFrom<T>(
   const relistAt = performance.now() + options.relistMs * (0.9 + Math.random() / 5);
   let version = startVersion;
   const onEvent = ({ type, object }: WatchEvent) => {
-    if (type === 'ERROR') throw kubeError(`watch ${options.path}`, object.code ?? 500, object);
+    if (type === 'ERROR') throw toKubeError(`watch ${options.path}`, object.code ?? 500, object);
     version = object.metadata.resourceVersion;
     if (type === 'DELETED') sink.drop(object);
     else if (type !== 'BOOKMARK') sink.put(object);
@@ -177,7 +177,10 @@ async function watchFrom<T>(
     shortWatches =
       version === previousVersion && performance.now() - startMs < SHORT_WATCH_MS ? shortWatches + 1 : 0;
     if (shortWatches > 0)
-      await pause(backoffMs(shortWatches, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
+      await pause(
+        computeBackoffMs(shortWatches, { firstMs: 200, maxMs: 30_000, jitter: STANDARD_JITTER }),
+        stop,
+      );
   }
 }
 

@@ -1,9 +1,9 @@
 import { type IncomingMessage, request } from 'node:http';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
-import { readLoadedHash } from '../rules/auth-config.ts';
-import { hashOf } from '../rules/certificates.ts';
-import type { Refusal } from '../spec.ts';
-import { joinHostPort, type Ssh } from '../ssh/connection.ts';
+import { parseLoadedHash } from '../rules/auth-config.ts';
+import { sha256Hex } from '../rules/certificates.ts';
+import type { RotationRefusal } from '../spec.ts';
+import { joinHostPort, type SshConnection } from '../ssh/connection.ts';
 
 export type ReadyProbe = {
   /** The address that the API server listens on, as seen from its node. */
@@ -31,14 +31,14 @@ export type ApiServerState = {
   /** The SHA-256 of the certificate that the server presented. */
   fingerprint?: string;
   /** A problem that prevents the check until someone fixes it. */
-  obstacle?: Refusal | undefined;
+  obstacle?: RotationRefusal | undefined;
 };
 
 /**
  * Checks whether the node's own API server is ready. The request goes through the SSH connection, bypassing any load
  * balancer. The token is sent only to a server whose certificate was issued by the cluster's CA.
  */
-export function inspectApiServer(ssh: Ssh, probe: ReadyProbe): Promise<ApiServerState> {
+export function inspectApiServer(ssh: SshConnection, probe: ReadyProbe): Promise<ApiServerState> {
   const address = joinHostPort(probe.host, probe.port);
   const read = async ({ statusCode }: IncomingMessage, fingerprint: string) => ({
     ready: statusCode === 200,
@@ -58,9 +58,9 @@ type TlsError = Error & { code?: string; cert?: { subjectaltname?: string } };
 
 function findProbeObstacle(
   { code = '', cert, message }: TlsError,
-  ssh: Ssh,
+  ssh: SshConnection,
   { host, port, serverName }: ReadyProbe,
-): Refusal | undefined {
+): RotationRefusal | undefined {
   if (ssh.refusesForwarding())
     return {
       reason: 'ForwardingRefused',
@@ -83,7 +83,7 @@ function findProbeObstacle(
  * 1.34). The request goes through the SSH connection.
  * @returns undefined if the server does not respond, denies access or reports no hash
  */
-export function loadedConfig(ssh: Ssh, probe: ReadyProbe): Promise<string | undefined> {
+export function fetchLoadedConfigHash(ssh: SshConnection, probe: ReadyProbe): Promise<string | undefined> {
   return queryApiServer(ssh, probe, {
     path: '/metrics',
     timeoutMs: METRICS_TIMEOUT_MS,
@@ -99,7 +99,7 @@ async function findHash(response: IncomingMessage): Promise<string | undefined> 
     const lines = (rest + chunk).split('\n');
     rest = (lines.pop() ?? '').slice(0, MAX_LINE);
     for (const line of lines) {
-      const hash = readLoadedHash(line);
+      const hash = parseLoadedHash(line);
       if (hash !== undefined) return hash;
     }
   }
@@ -114,7 +114,7 @@ type ApiServerRequest<T> = {
 
 /** @throws Error if the connection fails, or if the response times out or is cut off */
 async function queryApiServer<T>(
-  ssh: Ssh,
+  ssh: SshConnection,
   { host, port, ca, serverName, authorization }: ReadyProbe,
   { path, timeoutMs, read }: ApiServerRequest<T>,
 ): Promise<T> {
@@ -126,7 +126,7 @@ async function queryApiServer<T>(
     socket = connectTls({ socket: channel, servername: serverName, ...(ca === undefined ? {} : { ca }) });
     let fingerprint = '';
     socket.once('secureConnect', () => {
-      fingerprint = hashOf(socket?.getPeerCertificate().raw ?? '');
+      fingerprint = sha256Hex(socket?.getPeerCertificate().raw ?? '');
     });
     const response = await send(socket, { path, serverName, authorization });
     return await read(response, fingerprint);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, mock, test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { Journal, NodeFacts } from '../rules/node-facts.ts';
+import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
 import type { OidcSpec } from '../spec.ts';
-import { type DriveJob, driveNode, restoreMs } from './drive-node.ts';
+import { computeRestoreTimeoutMs, type DriveNodeJob, driveNode } from './drive-node.ts';
 import type { NodeSession } from './session.ts';
 
-const JOURNAL: Journal = {
+const JOURNAL: NodeJournal = {
   version: 1,
   phase: 'forward',
   target: 'new',
@@ -39,7 +39,7 @@ describe('work on a node', () => {
   afterEach(() => mock.restoreAll());
 
   /** Each inspection advances the mocked clock by one second. */
-  const createJob = (inspect: () => NodeFacts, overrides: Partial<DriveJob> = {}) => {
+  const createJob = (inspect: () => NodeFacts, overrides: Partial<DriveNodeJob> = {}) => {
     const steps: string[] = [];
     const tooLong = new AbortController();
     const session = {
@@ -51,7 +51,7 @@ describe('work on a node', () => {
       inspect: async () => ({ ready: false }),
       run: async (_: unknown, { verb }: { verb: string }) => void steps.push(verb),
     } as unknown as NodeSession;
-    const base: DriveJob = {
+    const base: DriveNodeJob = {
       session,
       access: {} as never,
       oidc: OIDC,
@@ -137,8 +137,8 @@ describe('work on a node', () => {
     });
     const result = await driveNode(parked.job);
     assert.deepEqual(result, { end: 'waiting', message: 'the node does not answer' });
-    assert.ok(inspections * 1000 >= restoreMs(OIDC) - 1000, `${inspections} looks`);
-    assert.ok(inspections * 1000 < restoreMs(OIDC) + 10_000, `${inspections} looks`);
+    assert.ok(inspections * 1000 >= computeRestoreTimeoutMs(OIDC) - 1000, `${inspections} looks`);
+    assert.ok(inspections * 1000 < computeRestoreTimeoutMs(OIDC) + 10_000, `${inspections} looks`);
   });
 
   test('reports a rollback that the next leader has finished, but starts nothing new', async () => {
@@ -164,7 +164,9 @@ describe('work on a node', () => {
   });
 
   test("reports the node's own error when the manifest cannot be restored", async () => {
-    const parked = createJob(() => buildFacts({ manifest: { where: 'parked', ageMs: restoreMs(OIDC) } }));
+    const parked = createJob(() =>
+      buildFacts({ manifest: { where: 'parked', ageMs: computeRestoreTimeoutMs(OIDC) } }),
+    );
     parked.job.session.run = async () => {
       throw new ColonnadeError('unprocessable', 'unpark: exit code 1: mv: Read-only file system');
     };

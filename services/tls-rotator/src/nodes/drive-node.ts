@@ -1,25 +1,25 @@
 import { ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
-import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
-import { annotate } from '../rules/annotate.ts';
-import { hashOf } from '../rules/certificates.ts';
-import { addStarts, isCrashLoop, NO_STARTS, type Starts } from '../rules/crash-loop.ts';
-import type { Journal, NodeFacts } from '../rules/node-facts.ts';
+import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backoff';
+import { setManifestAnnotation } from '../rules/annotate.ts';
+import { sha256Hex } from '../rules/certificates.ts';
+import { type ApiServerStarts, addStarts, isCrashLoop, NO_STARTS } from '../rules/crash-loop.ts';
+import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
 import {
-  type Action,
-  isUnfinished,
+  chooseNextAction,
+  hasUnfinishedWork,
+  type NodeAction,
   type NodeContext,
   type NodePlan,
-  nextAction,
 } from '../rules/node-machine.ts';
-import { rollingBack, withState } from '../rules/node-messages.ts';
+import { appendNodeState, describeRollingBack } from '../rules/node-messages.ts';
 import type { OidcSpec } from '../spec.ts';
 import type { NodePhase } from '../status.ts';
-import type { Access, NodeSession } from './session.ts';
+import type { NodeSession, NodeSessionAccess } from './session.ts';
 
-export type DriveJob = {
+export type DriveNodeJob = {
   session: NodeSession;
-  access: Access;
+  access: NodeSessionAccess;
   oidc: OidcSpec;
   plan: NodePlan;
   payload: Payload;
@@ -41,7 +41,7 @@ export type DriveJob = {
 
 type Gates = Pick<NodeContext, 'gate' | 'gateReload'>;
 
-export type DriveResult =
+export type DriveNodeResult =
   | { end: 'done' }
   | { end: 'waiting'; message: string }
   /** No other node is touched until someone retries the rollout or the source changes. */
@@ -54,11 +54,11 @@ const MAX_HELPER_ATTEMPTS = 3;
  * Works on one node until it is done, has to wait for other nodes, or needs an operator. While the manifest is parked,
  * the work continues no matter what, because it needs only this node and not the cluster's API or the Lease.
  */
-export async function driveNode(job: DriveJob): Promise<DriveResult> {
-  const failures = new Map<Action['do'], number>();
+export async function driveNode(job: DriveNodeJob): Promise<DriveNodeResult> {
+  const failures = new Map<NodeAction['do'], number>();
   const state: NodeState = { facts: undefined, awayUntilMs: 0, starts: NO_STARTS };
   for (;;) {
-    let action: Action = { do: 'nothing' };
+    let action: NodeAction = { do: 'nothing' };
     try {
       const facts = await refreshNodeState(job, state);
       action = await decideNextAction(job, facts, state.starts);
@@ -73,7 +73,10 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
       const isPossiblyParked =
         performance.now() < state.awayUntilMs && (action.do !== 'park' || error.retryable);
       if (!isPossiblyParked && count >= MAX_HELPER_ATTEMPTS) return giveUp(error, action, state.facts);
-      await pause(backoffMs(count, { firstMs: job.pollMs, maxMs: 10_000, jitter: JITTER }), job.stop);
+      await pause(
+        computeBackoffMs(count, { firstMs: job.pollMs, maxMs: 10_000, jitter: STANDARD_JITTER }),
+        job.stop,
+      );
     }
     if (job.stop.aborted)
       return { end: 'waiting', message: 'tls-rotator is stopping; the next leader will continue' };
@@ -84,24 +87,24 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
  * The node's last known state. Its manifest may be parked until `awayUntilMs`, after which the node restores it on its
  * own.
  */
-type NodeState = { facts: NodeFacts | undefined; awayUntilMs: number; starts: Starts };
+type NodeState = { facts: NodeFacts | undefined; awayUntilMs: number; starts: ApiServerStarts };
 
-async function refreshNodeState(job: DriveJob, state: NodeState): Promise<NodeFacts> {
+async function refreshNodeState(job: DriveNodeJob, state: NodeState): Promise<NodeFacts> {
   const facts = await job.session.look(job.access);
   const { where, ageMs } = facts.manifest;
   state.facts = facts;
   state.starts = addStarts(state.starts, facts);
-  state.awayUntilMs = where === 'parked' ? performance.now() + restoreMs(job.oidc) - ageMs : 0;
+  state.awayUntilMs = where === 'parked' ? performance.now() + computeRestoreTimeoutMs(job.oidc) - ageMs : 0;
   return facts;
 }
 
 /** @returns undefined if there is more to do */
 async function runStep(
-  job: DriveJob,
-  action: Action,
+  job: DriveNodeJob,
+  action: NodeAction,
   state: NodeState,
   facts: NodeFacts,
-): Promise<DriveResult | undefined> {
+): Promise<DriveNodeResult | undefined> {
   if (isNewWork(action, facts) && !job.mayBegin()) {
     const message = 'work on a new node cannot start right now';
     await job.onPhase('Waiting', message, facts);
@@ -110,14 +113,14 @@ async function runStep(
   await job.onPhase(toNodePhase(action, facts.journal), describeAction(action, facts.journal), facts);
   if (action.do === 'nothing') return { end: 'done' };
   if (action.do === 'fail')
-    return { end: 'stopped', step: action.step, output: action.reason, unfinished: isUnfinished(facts) };
+    return { end: 'stopped', step: action.step, output: action.reason, unfinished: hasUnfinishedWork(facts) };
   if (action.do === 'wait') {
     if (canLeaveNode(facts, action) || isSuperseded(job, facts))
       return { end: 'waiting', message: action.reason };
     await pause(job.pollMs, job.stop);
     return undefined;
   }
-  if (action.do === 'park') state.awayUntilMs = performance.now() + restoreMs(job.oidc);
+  if (action.do === 'park') state.awayUntilMs = performance.now() + computeRestoreTimeoutMs(job.oidc);
   await applyChange(job, action);
   state.starts = NO_STARTS;
   if (action.do !== 'finish' || facts.journal?.phase !== 'back') return undefined;
@@ -131,70 +134,74 @@ async function runStep(
  * Reporting a rollback is not new work. The Lease expires while the only API server is down, so the next leader may
  * finish the node first, and both must then write the same status.
  */
-function isNewWork(action: Action, facts: NodeFacts): boolean {
+function isNewWork(action: NodeAction, facts: NodeFacts): boolean {
   if (action.do === 'nothing' || action.do === 'wait' || (action.do === 'fail' && action.isRolledBack))
     return false;
-  return action.do === 'begin' || !isUnfinished(facts);
+  return action.do === 'begin' || !hasUnfinishedWork(facts);
 }
 
 /**
  * A failed inspection only means that the node is unreachable, but a failed step means that something is wrong on the
  * node.
  */
-function giveUp(error: ColonnadeError, action: Action, facts: NodeFacts | undefined): DriveResult {
+function giveUp(error: ColonnadeError, action: NodeAction, facts: NodeFacts | undefined): DriveNodeResult {
   if (error.retryable || action.do === 'nothing' || facts === undefined)
     return { end: 'waiting', message: error.message };
   return {
     end: 'stopped',
     step: action.do,
-    output: withState(error.message, facts),
-    unfinished: isUnfinished(facts),
+    output: appendNodeState(error.message, facts),
+    unfinished: hasUnfinishedWork(facts),
   };
 }
 
-async function decideNextAction(job: DriveJob, facts: NodeFacts, starts: Starts): Promise<Action> {
+async function decideNextAction(
+  job: DriveNodeJob,
+  facts: NodeFacts,
+  starts: ApiServerStarts,
+): Promise<NodeAction> {
   if (facts.manifest.where !== 'in-place')
-    return nextAction(facts, job.plan, { ready: false, gate: undefined });
+    return chooseNextAction(facts, job.plan, { ready: false, gate: undefined });
   const { ready, probeError } = await job.session.inspect(job.access);
   const usesReload = job.plan.reload !== undefined || facts.journal?.apply === 'reload';
   const loaded = ready && usesReload ? await job.session.loaded(job.access) : undefined;
   const server = { ready, probeError, loaded, isCrashLoop: isCrashLoop(starts, facts) };
-  return nextAction(facts, job.plan, { ...server, ...(await job.gate()) });
+  return chooseNextAction(facts, job.plan, { ...server, ...(await job.gate()) });
 }
 
 /**
  * Whether the rotator may move on from this node. It must never do so while the node's API server is stopping or
  * starting.
  */
-function canLeaveNode(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): boolean {
-  return action.phase === 'Waiting' || !isUnfinished(facts);
+function canLeaveNode(facts: NodeFacts, action: Extract<NodeAction, { do: 'wait' }>): boolean {
+  return action.phase === 'Waiting' || !hasUnfinishedWork(facts);
 }
 
 /**
  * Whether the node's work is based on an outdated source or spec, so the next pass should replace it. A rollback is
  * never replaced, because it has to report the failure that caused it.
  */
-function isSuperseded({ isOutdated }: DriveJob, { journal, manifest }: NodeFacts): boolean {
+function isSuperseded({ isOutdated }: DriveNodeJob, { journal, manifest }: NodeFacts): boolean {
   return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
 }
 
-async function applyChange(job: DriveJob, action: MutatingAction): Promise<void> {
+async function applyChange(job: DriveNodeJob, action: MutatingAction): Promise<void> {
   const startMs = performance.now();
   await performAction(job, action);
   await job.onStep(action.do, performance.now() - startMs);
 }
 
-function describeAction(action: Action, journal: Journal | undefined): string {
+function describeAction(action: NodeAction, journal: NodeJournal | undefined): string {
   if (action.do === 'fail') return `${action.step}: ${action.reason}`;
   if (action.do === 'finish') return action.failure ? `${action.failure.step}: ${action.failure.output}` : '';
   if (action.do === 'wait' && action.phase === 'Waiting') return action.reason;
   const { failure } = (action.do === 'roll-back' ? action.journal : journal) ?? {};
-  if (failure !== undefined) return rollingBack(failure);
+  if (failure !== undefined) return describeRollingBack(failure);
   return action.do === 'wait' ? action.reason : '';
 }
 
 /** The actions that modify the node. */
-type MutatingAction = Exclude<Action, { do: 'nothing' | 'wait' | 'fail' }>;
+type MutatingAction = Exclude<NodeAction, { do: 'nothing' | 'wait' | 'fail' }>;
 
 type Payload = { bundle: string; key: string | undefined };
 
@@ -202,19 +209,19 @@ type Payload = { bundle: string; key: string | undefined };
 const RESTORE_SLACK_MS = 60_000;
 
 /** How long a manifest may stay parked before the node restores it on its own. */
-export function restoreMs({ restart }: Pick<OidcSpec, 'restart'>): number {
+export function computeRestoreTimeoutMs({ restart }: Pick<OidcSpec, 'restart'>): number {
   return (restart.minimumWaitSeconds + restart.stopTimeoutSeconds) * 1000 + RESTORE_SLACK_MS;
 }
 
 /** @throws ColonnadeError from the session's `run`. The next inspection shows how far the step got. */
-async function performAction(job: DriveJob, action: MutatingAction): Promise<void> {
+async function performAction(job: DriveNodeJob, action: MutatingAction): Promise<void> {
   const { session, access, payload, oidc } = job;
-  const deadline = String(restoreMs(oidc));
+  const deadline = String(computeRestoreTimeoutMs(oidc));
   switch (action.do) {
     case 'begin':
       return session.run(access, {
         verb: 'begin',
-        args: [hashOf(payload.bundle)],
+        args: [sha256Hex(payload.bundle)],
         input: `${formatJournalLine(action.journal)}${payload.bundle}`,
       });
     case 'write':
@@ -245,13 +252,17 @@ async function performAction(job: DriveJob, action: MutatingAction): Promise<voi
 const ROLLED_BACK_AT_ANNOTATION = 'tls.dropapp.ru/rolled-back-at';
 
 /** @returns false if the manifest cannot be annotated, which only makes the rollback slower */
-async function annotateManifest({ session, access, onStepFailed }: DriveJob): Promise<boolean> {
+async function annotateManifest({ session, access, onStepFailed }: DriveNodeJob): Promise<boolean> {
   try {
     const before = await session.readManifest(access);
-    const after = annotate(before, ROLLED_BACK_AT_ANNOTATION, new Date().toISOString());
+    const after = setManifestAnnotation(before, ROLLED_BACK_AT_ANNOTATION, new Date().toISOString());
     if (after === undefined)
       throw new ColonnadeError('unprocessable', `no annotation can be added to ${access.paths.manifest}`);
-    await session.run(access, { verb: 'annotate', args: [hashOf(before), hashOf(after)], input: after });
+    await session.run(access, {
+      verb: 'annotate',
+      args: [sha256Hex(before), sha256Hex(after)],
+      input: after,
+    });
     return true;
   } catch (cause) {
     const error = toColonnadeError(cause);
@@ -261,12 +272,12 @@ async function annotateManifest({ session, access, onStepFailed }: DriveJob): Pr
   }
 }
 
-function formatJournalLine(journal: Journal): string {
+function formatJournalLine(journal: NodeJournal): string {
   return `${JSON.stringify(journal)}\n`;
 }
 
 /** Returns the status phase of a node that is about to perform this action. */
-function toNodePhase(action: Action, journal: Journal | undefined): NodePhase {
+function toNodePhase(action: NodeAction, journal: NodeJournal | undefined): NodePhase {
   if (action.do === 'nothing') return 'Done';
   if (action.do === 'fail') return action.isRolledBack ? 'RolledBack' : 'Failed';
   if (action.do === 'finish') return journal?.phase === 'back' ? 'RolledBack' : 'Done';

@@ -5,21 +5,21 @@ import path from 'node:path';
 import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { runTool } from '../../test/pki.ts';
-import { hashOf } from '../rules/certificates.ts';
-import { parseLook } from './parse-look.ts';
-import { quote } from './session.ts';
+import { sha256Hex } from '../rules/certificates.ts';
+import { parseNodeFacts } from './parse-look.ts';
+import { shellQuote } from './session.ts';
 
 const helper = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
 
 test('a quoted string is a single shell word, whatever it contains', () => {
   for (const word of ['plain', "it's", '$(id)', '`id`', 'a b', '"x"', '\\', 'a\nb', '', "'", '*', '; exit 3'])
-    assert.equal(runTool('/bin/sh', '-c', `printf %s ${quote(word)}`), word);
+    assert.equal(runTool('/bin/sh', '-c', `printf %s ${shellQuote(word)}`), word);
 });
 
 test('parses the output of look, and rejects truncated output', () => {
   const journal = { version: 1, phase: 'forward', target: 't', previous: 'none', oldProcesses: [], parks: 0 };
   const text = `ca abc 1500\nmanifest parked 20\nprocess boot:1:2 300\narmed\njournal ${Buffer.from(JSON.stringify(journal)).toString('base64')} 40\nend\n`;
-  assert.partialDeepStrictEqual(parseLook(text, '/ca'), {
+  assert.partialDeepStrictEqual(parseNodeFacts(text, '/ca'), {
     ca: { hash: 'abc', ageMs: 1500 },
     keyHash: undefined,
     manifest: { where: 'parked', ageMs: 20 },
@@ -35,7 +35,7 @@ test('parses the output of look, and rejects truncated output', () => {
     text.replace('1500', '1798311152123456789'),
     text.replace('1500', ''),
   ])
-    assert.throws(() => parseLook(invalidText, '/ca'), { code: 'unprocessable' });
+    assert.throws(() => parseNodeFacts(invalidText, '/ca'), { code: 'unprocessable' });
 });
 
 test('reads the manifest verbatim, or as empty if it is not in its folder', async () => {
@@ -75,13 +75,13 @@ test('computes correct ages when date ignores field widths or prints no fraction
   ] as const) {
     const date = `date() { echo "$1" | sed 's/^+%s/${now}/; s/%3*N/${fraction}/'; }\n`;
     const output = runTool('/bin/sh', '-c', date + helper, 'colonnade', 'look', manifest, '/none', '-');
-    assert.equal(parseLook(output, '/none').manifest.ageMs, now * 1000 + ms - changedMs);
+    assert.equal(parseNodeFacts(output, '/none').manifest.ageMs, now * 1000 + ms - changedMs);
   }
 });
 
 test('judges a process by its own flags, and listens where it does', () => {
   const parseWithFlags = (flags: string, sameFile = '-') =>
-    parseLook(
+    parseNodeFacts(
       `manifest in-place 1\nprocess p 2 ${btoa(flags.replaceAll(' ', '\n'))} ${sameFile}\nend\n`,
       '/ca',
     );
@@ -117,7 +117,7 @@ test('finds every other file that defines the same pod, except dotfiles', async 
   mkdirSync(path.join(dir.path, 'old'));
   const manifest = path.join(dir.path, 'kube-apiserver.yaml');
   const output = runTool('/bin/sh', '-c', helper, 'colonnade', 'look', manifest, '/none', '-');
-  assert.deepEqual(parseLook(output, '/none').rivals, [`${manifest}~`, path.join(dir.path, 'my copy')]);
+  assert.deepEqual(parseNodeFacts(output, '/none').rivals, [`${manifest}~`, path.join(dir.path, 'my copy')]);
 });
 
 test('annotates only a manifest that is unchanged and in place, and only with a complete text', async () => {
@@ -127,7 +127,7 @@ test('annotates only a manifest that is unchanged and in place, and only with a 
   for (const directory of [folder, home]) mkdirSync(directory);
   writeFileSync(manifest, 'before', { mode: 0o640 });
   const annotate = (before: string, input: string) => {
-    const args = ['annotate', manifest, '/none', '-', hashOf(before), hashOf('after')];
+    const args = ['annotate', manifest, '/none', '-', sha256Hex(before), sha256Hex('after')];
     return spawnSync('/bin/sh', ['-c', helper, 'colonnade', ...args], { input }).status;
   };
   assert.deepEqual([annotate('before', 'aft'), annotate('edited', 'after')], [3, 3]);
@@ -145,9 +145,9 @@ test('a second rotator that annotates at the same moment cannot empty the manife
   const manifest = path.join(folder, 'kube-apiserver.yaml');
   for (const directory of [folder, home]) mkdirSync(directory);
   writeFileSync(manifest, 'before');
-  const args = ['colonnade', 'annotate', manifest, '/none', '-', hashOf('before'), hashOf('after')];
+  const args = ['colonnade', 'annotate', manifest, '/none', '-', sha256Hex('before'), sha256Hex('after')];
   // The second one loses its connection just as the first, whose checks have passed, starts its draft.
-  const second = ['/bin/sh', '-c', helper, ...args].map(quote).join(' ');
+  const second = ['/bin/sh', '-c', helper, ...args].map(shellQuote).join(' ');
   const mktemp = `mktemp() { case $1 in */manifests/*) ${second} </dev/null || true ;; esac; command mktemp "$1"; }\n`;
   const { status, stderr } = spawnSync('/bin/sh', ['-c', mktemp + helper, ...args], { input: 'after' });
   assert.match(String(stderr), /incomplete/u);
@@ -158,7 +158,7 @@ test('begins no work with a bundle whose transfer was cut off', async () => {
   await using dir = await tempDir('helper');
   const [folder, home] = [path.join(dir.path, 'manifests'), path.join(dir.path, 'colonnade-tls')];
   mkdirSync(folder);
-  const args = ['begin', path.join(folder, 'kube-apiserver.yaml'), '/none', '-', hashOf('bundle')];
+  const args = ['begin', path.join(folder, 'kube-apiserver.yaml'), '/none', '-', sha256Hex('bundle')];
   // Only root may change the folder's owner.
   const begin = (input: string) =>
     spawnSync('/bin/sh', ['-c', `chown() { :; }\n${helper}`, 'colonnade', ...args], { input }).status;

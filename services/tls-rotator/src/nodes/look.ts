@@ -4,19 +4,25 @@ import {
   type KubeClient,
   type KubeList,
   type KubeNode,
-  type Secret,
+  type KubeSecret,
   secretPath,
   undefinedIfNotFound,
 } from '../kube/client.ts';
-import { hashOf } from '../rules/certificates.ts';
-import { type Journal, NO_FILE, type NodeFacts } from '../rules/node-facts.ts';
+import { sha256Hex } from '../rules/certificates.ts';
+import { NO_FILE, type NodeFacts, type NodeJournal } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-machine.ts';
-import { type Allowed, isAllowedFile, type OidcSpec, type Refusal, requireAddress } from '../spec.ts';
+import {
+  type Allowlist,
+  assertAddressAllowed,
+  isAllowedFile,
+  type OidcSpec,
+  type RotationRefusal,
+} from '../spec.ts';
 import type { SshTarget } from '../ssh/connection.ts';
 import { parseKnownHosts } from '../ssh/known-hosts.ts';
 import type { ApiServerState } from './api-server.ts';
-import { type NodeSeen, type PlanJob, planFor } from './plan-node.ts';
-import { type Access, type NodeAddress, type NodeSession, pathsOf } from './session.ts';
+import { type NodeSnapshot, planNode, type RolloutPlanJob } from './plan-node.ts';
+import { getNodePaths, type NodeAddress, type NodeSession, type NodeSessionAccess } from './session.ts';
 
 /**
  * Returns a spec's nodes sorted by name: either the listed ones, or those with matching labels at their internal
@@ -24,11 +30,15 @@ import { type Access, type NodeAddress, type NodeSession, pathsOf } from './sess
  * @throws ColonnadeError `not_found` if there are none, or `forbidden` if the rotator's settings do not allow one of
  * them
  */
-async function findNodes(client: KubeClient, { nodes }: OidcSpec, allowed: Allowed): Promise<NodeAddress[]> {
+async function findNodes(
+  client: KubeClient,
+  { nodes }: OidcSpec,
+  allowed: Allowlist,
+): Promise<NodeAddress[]> {
   const addresses = nodes.list ?? (await listNodesByLabels(client, nodes.matchLabels ?? {}));
   if (addresses.length === 0)
     throw new ColonnadeError('not_found', 'no node matches the labels in spec.apiServerOIDC.nodes');
-  for (const { address } of addresses) requireAddress(address, allowed);
+  for (const { address } of addresses) assertAddressAllowed(address, allowed);
   return [...addresses].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -81,7 +91,9 @@ async function readSecretField(
   { name, key }: { name: string; key: string },
   command: string,
 ): Promise<string> {
-  const secret = await client.request<Secret>('GET', secretPath(namespace, name)).catch(undefinedIfNotFound);
+  const secret = await client
+    .request<KubeSecret>('GET', secretPath(namespace, name))
+    .catch(undefinedIfNotFound);
   const encoded = secret?.data?.[key];
   if (encoded) return Buffer.from(encoded, 'base64').toString('utf8');
   throw new ColonnadeError(
@@ -99,12 +111,12 @@ export type NodeInspection = ApiServerState & {
   fault: string | undefined;
   plan: (NodePlan & { bundle: string }) | undefined;
   /** How to reach the node. If work is in progress, the CA path is the one that the work started with. */
-  access: Access;
+  access: NodeSessionAccess;
   /** The SHA-256 of the API server's loaded configuration, or undefined if it reports none. */
   loaded: string | undefined;
 };
 
-type InspectedState = NodeSeen & ApiServerState & Pick<NodeInspection, 'access'>;
+type InspectedState = NodeSnapshot & ApiServerState & Pick<NodeInspection, 'access'>;
 
 /**
  * Inspects one node. Work in progress continues on the file that it started with, even if the spec has changed, because
@@ -112,9 +124,9 @@ type InspectedState = NodeSeen & ApiServerState & Pick<NodeInspection, 'access'>
  */
 async function inspectNode(
   session: NodeSession,
-  requestedAccess: Access,
+  requestedAccess: NodeSessionAccess,
   { reload }: OidcSpec,
-  allowed: Allowed,
+  allowed: Allowlist,
 ): Promise<InspectedState> {
   let access = requestedAccess;
   let facts = await session.look(access);
@@ -130,7 +142,7 @@ async function inspectNode(
     facts = await session.look(access);
   }
   const currentText = facts.ca === undefined ? '' : await session.readCa(access);
-  if (facts.ca !== undefined && hashOf(currentText) !== facts.ca.hash)
+  if (facts.ca !== undefined && sha256Hex(currentText) !== facts.ca.hash)
     throw new ColonnadeError(
       'unavailable',
       `${access.paths.ca} changed while it was being read, or is too large to read`,
@@ -151,12 +163,12 @@ async function inspectNode(
  */
 async function readPreviouslyTrusted(
   session: NodeSession,
-  access: Access,
-  { previous }: Journal,
+  access: NodeSessionAccess,
+  { previous }: NodeJournal,
   currentText: string,
 ): Promise<string> {
   const backup = await session.readPrevious(access);
-  return previous === NO_FILE || hashOf(backup) === previous ? backup : currentText;
+  return previous === NO_FILE || sha256Hex(backup) === previous ? backup : currentText;
 }
 
 /**
@@ -165,20 +177,24 @@ async function readPreviouslyTrusted(
  * @throws ColonnadeError from `findNodes` and `readSshAccess`
  */
 export async function inspectNodes(
-  { client, allowed, namespace }: { client: KubeClient; allowed: Allowed; namespace: string },
-  job: PlanJob,
+  { client, allowed, namespace }: { client: KubeClient; allowed: Allowlist; namespace: string },
+  job: RolloutPlanJob,
   getSession: (node: NodeAddress) => NodeSession,
 ): Promise<NodeInspection[]> {
   const { oidc } = job;
   const nodes = await findNodes(client, oidc, allowed);
   const ssh = await readSshAccess(client, oidc, namespace);
   const { ca, authorization } = await client.credentials();
-  const access: Access = { ssh, paths: pathsOf(oidc), probe: { ...oidc.apiServer, ca, authorization } };
+  const access: NodeSessionAccess = {
+    ssh,
+    paths: getNodePaths(oidc),
+    probe: { ...oidc.apiServer, ca, authorization },
+  };
   const inspect = async (session: NodeSession): Promise<NodeInspection> => {
     const { node } = session;
     try {
       const snapshot = await inspectNode(session, access, oidc, allowed);
-      return { node, session, ...snapshot, fault: undefined, plan: planFor(job, snapshot) };
+      return { node, session, ...snapshot, fault: undefined, plan: planNode(job, snapshot) };
     } catch (cause) {
       const error = toColonnadeError(cause);
       const emptyState = { facts: undefined, ready: false, loaded: undefined, plan: undefined };
@@ -196,7 +212,7 @@ export async function inspectNodes(
 }
 
 /** Classifies an inspection error that needs an operator. Returns undefined if the error may be temporary. */
-function classifyInspectionError({ code, message, retryable }: ColonnadeError): Refusal | undefined {
+function classifyInspectionError({ code, message, retryable }: ColonnadeError): RotationRefusal | undefined {
   if (retryable || code === 'internal') return undefined;
   if (code === 'unauthorized' || message.includes('SSH key')) return { reason: 'SSHKeyRefused', message };
   const isHostKey = code === 'forbidden' && /host (?:key|certificate)|pinned/u.test(message);

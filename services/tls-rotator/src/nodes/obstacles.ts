@@ -1,8 +1,8 @@
-import { isUnfinished, whyDown } from '../rules/node-machine.ts';
-import { ONLY_NODE } from '../rules/rollout.ts';
-import type { Refusal } from '../spec.ts';
+import { findDownReason, hasUnfinishedWork } from '../rules/node-machine.ts';
+import { ONLY_NODE_MESSAGE } from '../rules/rollout.ts';
+import type { RotationRefusal } from '../spec.ts';
 import type { NodeInspection } from './look.ts';
-import type { RollResult } from './plan-node.ts';
+import type { RolloutResult } from './plan-node.ts';
 
 /**
  * Finds the first node that needs an operator. A node that is merely down may be rebooting, so it gets `graceMs` to
@@ -13,13 +13,14 @@ export function findObstacle(
   inspections: readonly NodeInspection[],
   downSince: Map<string, number>,
   graceMs: number,
-): Refusal | undefined {
+): RotationRefusal | undefined {
   const obstacles = inspections.flatMap((inspection) => {
     const { node, facts, plan, fault, obstacle } = inspection;
     const { name } = node;
     const downReason =
-      fault ?? whyDown(facts ?? { processes: [] }, inspection, plan && !plan.reload ? 'restart' : undefined);
-    const isOurRestart = facts !== undefined && isUnfinished(facts);
+      fault ??
+      findDownReason(facts ?? { processes: [] }, inspection, plan && !plan.reload ? 'restart' : undefined);
+    const isOurRestart = facts !== undefined && hasUnfinishedWork(facts);
     const sinceMs = downSince.get(name) ?? performance.now();
     if (downReason === undefined || isOurRestart) downSince.delete(name);
     else downSince.set(name, sinceMs);
@@ -31,11 +32,11 @@ export function findObstacle(
 }
 
 /** Marks a rollout that cannot make progress until an operator steps in. */
-export function withObstacle(result: RollResult, obstacle: Refusal | undefined): RollResult {
+export function withObstacle(result: RolloutResult, obstacle: RotationRefusal | undefined): RolloutResult {
   const { state, message } = result;
   if (state !== 'working') return result;
   if (obstacle !== undefined) return { ...result, obstacle };
-  return message.endsWith(ONLY_NODE)
+  return message.endsWith(ONLY_NODE_MESSAGE)
     ? { ...result, obstacle: { reason: 'DowntimeNotAllowed', message } }
     : result;
 }

@@ -1,11 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import {
+  checkManifestReadsFile,
+  checkProcessReadsFile,
+  getCommandLine,
   isSamePod,
   type Pod,
-  readPod,
-  whyManifestIgnores,
-  whyProcessIgnores,
-  wordsOf,
+  parsePod,
 } from '../rules/manifest.ts';
 import { type NodeFacts, type NodeProcess, parseJournal } from '../rules/node-facts.ts';
 
@@ -15,7 +15,7 @@ import { type NodeFacts, type NodeProcess, parseJournal } from '../rules/node-fa
  * @returns the facts, and the API server's command line
  * @throws ColonnadeError `unprocessable` if the output is incomplete
  */
-export function parseLook(text: string, file: string): NodeFacts & { words: readonly string[] } {
+export function parseNodeFacts(text: string, file: string): NodeFacts & { words: readonly string[] } {
   const lines = text.trimEnd().split('\n');
   const findRows = (keyword: string) =>
     lines.map((line) => line.split(' ')).flatMap(([first, ...rest]) => (first === keyword ? [rest] : []));
@@ -23,19 +23,19 @@ export function parseLook(text: string, file: string): NodeFacts & { words: read
   const [manifest, ca, journal, savedLog] = ['manifest', 'ca', 'journal', 'saved-log'].map(findRow);
   if (lines.at(-1) !== 'end' || manifest === undefined)
     throw new ColonnadeError('unprocessable', 'the node was inspected, but its output is incomplete');
-  const pod = readPod(decodeBase64(manifest[2]));
+  const pod = parsePod(decodeBase64(manifest[2]));
   const servers = findRows('process').map((fields) => parseProcess(fields, file, pod));
   const server = servers.find(({ process }) => process.unread === undefined) ?? servers[0];
   return {
     ca: ca && { hash: ca[0] ?? '', ageMs: parseAge(ca[1]) },
     keyHash: findRow('key')?.[0],
     manifest: { where: manifest[0] as NodeFacts['manifest']['where'], ageMs: parseAge(manifest[1]) },
-    unread: whyManifestIgnores(file, pod),
+    unread: checkManifestReadsFile(file, pod),
     rivals: findRows('neighbor')
-      .filter(([, content]) => isSamePod(pod, readPod(decodeBase64(content))))
+      .filter(([, content]) => isSamePod(pod, parsePod(decodeBase64(content))))
       .map(([path]) => decodeBase64(path)),
     processes: servers.map(({ process }) => process),
-    words: server?.words ?? wordsOf(pod),
+    words: server?.words ?? getCommandLine(pod),
     logs: findRows('log').map(([path, age]) => ({ path: decodeBase64(path), ageMs: parseAge(age) })),
     savedLog: savedLog && decodeBase64(savedLog[0]),
     armed: lines.includes('armed'),
@@ -52,7 +52,7 @@ function parseProcess(
   pod: Pod | undefined,
 ): { process: NodeProcess; words: readonly string[] } {
   const args = decodeBase64(commandLine).split('\n');
-  const unread = sameFile === 'same-file' ? undefined : whyProcessIgnores(file, args, pod);
+  const unread = sameFile === 'same-file' ? undefined : checkProcessReadsFile(file, args, pod);
   return { process: { id, ageMs: parseAge(age), unread }, words: args };
 }
 

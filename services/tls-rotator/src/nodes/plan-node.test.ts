@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
-import { makeCa } from '../../test/pki.ts';
+import { createTestCa } from '../../test/pki.ts';
 import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
-import { checkSource, hashOf } from '../rules/certificates.ts';
-import type { Journal } from '../rules/node-facts.ts';
-import type { Source } from '../source.ts';
+import { checkSource, sha256Hex } from '../rules/certificates.ts';
+import type { NodeJournal } from '../rules/node-facts.ts';
+import type { TlsSource } from '../source.ts';
 import { parseSpec } from '../spec.ts';
-import { planFor } from './plan-node.ts';
+import { planNode } from './plan-node.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -16,20 +16,20 @@ const ISSUER = 'https://issuer.test';
 const CONFIG = `kind: AuthenticationConfiguration\njwt:\n  - issuer:\n      url: ${ISSUER}\n`;
 const FILE_AGE_MS = 60_000;
 
-type Node = { ready?: boolean; serverAgeMs?: number; loaded?: string; journal?: Journal };
+type Node = { ready?: boolean; serverAgeMs?: number; loaded?: string; journal?: NodeJournal };
 
 describe('a CA on a node that Go cannot parse', { skip }, () => {
   let dir: TempDir;
-  let source: Source;
+  let source: TlsSource;
   let [unparsableCa, newerCa] = ['', ''];
   before(async () => {
     dir = await tempDir('plan-node');
-    const ca = makeCa(dir.path, 'newer');
+    const ca = createTestCa(dir.path, 'newer');
     const { cert: crt, key } = ca.issue('leaf');
     const verdict = checkSource({ crt, key, ca: ca.cert }, Date.now());
     assert.ok(verdict.ok);
     source = { facts: verdict.facts, data: { 'tls.crt': '', 'tls.key': '' }, caKey: undefined };
-    [unparsableCa, newerCa] = [makeCa(dir.path, 'odd', '-5').cert, ca.cert];
+    [unparsableCa, newerCa] = [createTestCa(dir.path, 'odd', '-5').cert, ca.cert];
   });
   after(() => dir[Symbol.asyncDispose]());
 
@@ -47,7 +47,7 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
     };
     const oidc = parseSpec(ingress).apiServerOIDC;
     const facts = {
-      ca: { hash: hashOf(currentText), ageMs: FILE_AGE_MS },
+      ca: { hash: sha256Hex(currentText), ageMs: FILE_AGE_MS },
       keyHash: undefined,
       manifest: { where: 'in-place', ageMs: FILE_AGE_MS },
       processes: [{ id: '1', ageMs: serverAgeMs }],
@@ -62,7 +62,7 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
       loaded,
       begunWith: undefined,
     };
-    return planFor({ ingress, oidc, source, servedSinceMs: undefined, status: {} }, snapshot).bundle;
+    return planNode({ ingress, oidc, source, servedSinceMs: undefined, status: {} }, snapshot).bundle;
   }
 
   test('is removed if the API server has not loaded it, even from a file that has the new CA', () => {
@@ -78,13 +78,13 @@ describe('a CA on a node that Go cannot parse', { skip }, () => {
     assert.equal(plan(unparsableCa), newerCa + unparsableCa);
     assert.equal(plan(newerCa + unparsableCa), newerCa + unparsableCa);
     const config = writeIssuerCa(CONFIG, ISSUER, unparsableCa);
-    const node = { loaded: hashOf(config), serverAgeMs: 2 * FILE_AGE_MS };
+    const node = { loaded: sha256Hex(config), serverAgeMs: 2 * FILE_AGE_MS };
     assert.equal(readIssuerCa(plan(config, node), ISSUER), newerCa + unparsableCa);
   });
 
   test('keeps the same fate while the API server restarts', () => {
     for (const targetBundle of [newerCa + unparsableCa, newerCa]) {
-      const hashes = { target: hashOf(targetBundle), previous: hashOf(unparsableCa) };
+      const hashes = { target: sha256Hex(targetBundle), previous: sha256Hex(unparsableCa) };
       const journal = { version: 1, phase: 'forward', ...hashes, oldProcesses: [], parks: 1 } as const;
       for (const ready of [false, true]) assert.equal(plan(unparsableCa, { ready, journal }), targetBundle);
     }

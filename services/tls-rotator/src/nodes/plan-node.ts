@@ -1,20 +1,20 @@
 import type { TlsStep } from '@colonnade/contracts';
-import { RETRY } from '../kube/client.ts';
+import { RETRY_ANNOTATION } from '../kube/client.ts';
 import { readIssuerCa, writeIssuerCa } from '../rules/auth-config.ts';
-import { withoutUnparsable } from '../rules/bundles.ts';
-import { hashOf } from '../rules/certificates.ts';
-import type { Journal, NodeFacts } from '../rules/node-facts.ts';
+import { removeUnparsableCertificates } from '../rules/bundles.ts';
+import { sha256Hex } from '../rules/certificates.ts';
+import type { NodeFacts, NodeJournal } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-machine.ts';
-import { bundleFor, type TrustFacts } from '../rules/rollout.ts';
-import type { Source } from '../source.ts';
-import { caFileOf, type IngressTls, type OidcSpec, type Refusal } from '../spec.ts';
-import type { NodeStatus, Status } from '../status.ts';
+import { buildNodeBundle, type TrustFacts } from '../rules/rollout.ts';
+import type { TlsSource } from '../source.ts';
+import { getCaFilePath, type IngressTls, type OidcSpec, type RotationRefusal } from '../spec.ts';
+import type { IngressTlsStatus, NodeStatus } from '../status.ts';
 
-export type RollJob = {
+export type RolloutJob = {
   ingress: IngressTls;
   oidc: OidcSpec;
   /** Undefined if there is no usable source. Work in progress is still finished. */
-  source: Source | undefined;
+  source: TlsSource | undefined;
   /** When all Secrets were first seen to hold this source, in epoch milliseconds. */
   servedSinceMs: number | undefined;
   /**
@@ -22,34 +22,34 @@ export type RollJob = {
    * deleted.
    */
   finishOnly: boolean;
-  status: Status;
+  status: IngressTlsStatus;
   /** Receives progress updates while a node is being changed. It must not throw. */
-  onProgress: (result: RollResult) => Promise<void>;
+  onProgress: (result: RolloutResult) => Promise<void>;
   /** Whether the source or spec has changed since this job started. */
   isOutdated: () => boolean;
   /** Aborted when the rotator stops. The next leader continues the work. */
   stop: AbortSignal;
 };
 
-export type PlanJob = Pick<RollJob, 'ingress' | 'oidc' | 'source' | 'servedSinceMs' | 'status'> &
-  Partial<Pick<RollJob, 'finishOnly'>>;
+export type RolloutPlanJob = Pick<RolloutJob, 'ingress' | 'oidc' | 'source' | 'servedSinceMs' | 'status'> &
+  Partial<Pick<RolloutJob, 'finishOnly'>>;
 
-export type RollResult = {
+export type RolloutResult = {
   /** `done` means that every node's API server is running with the source's CA. */
   state: 'done' | 'working' | 'stopped';
   reason: string;
   message: string;
   nodes: readonly NodeStatus[];
-  stopped?: NonNullable<Status['stopped']>;
+  stopped?: NonNullable<IngressTlsStatus['stopped']>;
   /** A problem that an operator must fix. The rollout then resumes on its own. */
-  obstacle?: Refusal;
+  obstacle?: RotationRefusal;
   /** Whether any node still has work in progress. */
   unfinished: boolean;
   /** The delay before the next check. */
   againMs?: number;
 };
 
-export function doneResult(nodes: readonly NodeStatus[]): RollResult {
+export function buildDoneResult(nodes: readonly NodeStatus[]): RolloutResult {
   return { state: 'done', reason: 'Rotated', message: '', nodes, unfinished: false };
 }
 
@@ -62,25 +62,25 @@ export type NodeRoller = AsyncDisposable & {
    * Inspects every node, then works on one until it is done or has to wait. Once that node's API server starts shutting
    * down, only the node itself is contacted, because that server may be the one serving the cluster's API.
    */
-  roll(job: RollJob): Promise<RollResult>;
+  roll(job: RolloutJob): Promise<RolloutResult>;
   /**
    * Lists what `roll` would do, in order, without changing anything. It inspects the nodes over separate connections.
    * @throws ColonnadeError such as `forbidden` or `not_found` if no node can be inspected
    */
-  plan(job: PlanJob): Promise<{ steps: readonly NodeStep[]; stopped: RollResult['stopped'] }>;
+  plan(job: RolloutPlanJob): Promise<{ steps: readonly NodeStep[]; stopped: RolloutResult['stopped'] }>;
   forget(uid: string): void;
 };
 
 /** Collects the facts that determine when old CAs are dropped. `source` is the source's CA bundle. */
-export function trustOf(
-  { oidc, servedSinceMs }: Pick<RollJob, 'oidc' | 'servedSinceMs'>,
+export function buildTrustFacts(
+  { oidc, servedSinceMs }: Pick<RolloutJob, 'oidc' | 'servedSinceMs'>,
   source: string,
 ): TrustFacts {
   return { source, servedSinceMs, dropAfterMs: oidc.dropOldCAAfterSeconds * 1000, nowMs: Date.now() };
 }
 
 /** The inspection results that a node's plan depends on. */
-export type NodeSeen = {
+export type NodeSnapshot = {
   present: string;
   /** The CAs to keep trusting in addition to the new ones. */
   trusted: string;
@@ -97,7 +97,7 @@ export type NodeSeen = {
  * allowed, the plan only finishes the work in progress.
  * @throws ColonnadeError `unprocessable` if the node's authentication configuration cannot be changed
  */
-export function planFor(job: PlanJob, snapshot: NodeSeen): NodePlan & { bundle: string } {
+export function planNode(job: RolloutPlanJob, snapshot: NodeSnapshot): NodePlan & { bundle: string } {
   const { present, trusted, facts, begunWith } = snapshot;
   const { oidc, source } = job;
   const basePlan = {
@@ -111,23 +111,27 @@ export function planFor(job: PlanJob, snapshot: NodeSeen): NodePlan & { bundle: 
     const target = facts.journal?.target ?? facts.ca?.hash ?? '';
     return { ...basePlan, target, keyTarget: undefined, bundle: present };
   }
-  const trust = trustOf(job, bundle);
+  const trust = buildTrustFacts(job, bundle);
   // Older Kubernetes releases parse more, and the ingress may still depend on such a CA. Once work has started, the
   // API server may be down, so the journal tells what was decided.
   const unfilteredText = buildFileText(oidc, trust, trusted, (existingBundle) => existingBundle);
   const isParsable =
-    facts.journal === undefined ? hasLoadedFile(snapshot) : facts.journal.target === hashOf(unfilteredText);
-  const text = isParsable ? unfilteredText : buildFileText(oidc, trust, trusted, withoutUnparsable);
+    facts.journal === undefined
+      ? hasLoadedFile(snapshot)
+      : facts.journal.target === sha256Hex(unfilteredText);
+  const text = isParsable
+    ? unfilteredText
+    : buildFileText(oidc, trust, trusted, removeUnparsableCertificates);
   return {
     ...basePlan,
-    target: hashOf(text),
-    keyTarget: source?.caKey === undefined ? undefined : hashOf(source.caKey),
+    target: sha256Hex(text),
+    keyTarget: source?.caKey === undefined ? undefined : sha256Hex(source.caKey),
     bundle: text,
   };
 }
 
 /** Whether the API server works with the node's file as it is now, which proves that it can parse every CA in it. */
-function hasLoadedFile({ ready, loaded, facts: { ca, processes } }: NodeSeen): boolean {
+function hasLoadedFile({ ready, loaded, facts: { ca, processes } }: NodeSnapshot): boolean {
   if (!ready || ca === undefined) return false;
   if (loaded !== undefined) return loaded === ca.hash;
   return (
@@ -136,15 +140,19 @@ function hasLoadedFile({ ready, loaded, facts: { ca, processes } }: NodeSeen): b
 }
 
 /** Nodes remember attempts, so include the UID to tell a recreated object from its predecessor. */
-function computeAttemptIds(job: PlanJob): Pick<NodePlan, 'attempt' | 'stoppedAttempt'> {
-  const toAttemptId = (signature: string) => hashOf(`${job.ingress.metadata.uid} ${signature}`).slice(0, 16);
+function computeAttemptIds(job: RolloutPlanJob): Pick<NodePlan, 'attempt' | 'stoppedAttempt'> {
+  const toAttemptId = (signature: string) =>
+    sha256Hex(`${job.ingress.metadata.uid} ${signature}`).slice(0, 16);
   const { stopped } = job.status;
-  return { attempt: toAttemptId(stopSignature(job)), stoppedAttempt: stopped && toAttemptId(stopped.for) };
+  return {
+    attempt: toAttemptId(computeStopSignature(job)),
+    stoppedAttempt: stopped && toAttemptId(stopped.for),
+  };
 }
 
 function buildPlanSettings(
   oidc: OidcSpec,
-  journal: Journal | undefined,
+  journal: NodeJournal | undefined,
 ): Omit<NodePlan, 'attempt' | 'target' | 'keyTarget'> {
   const { restart, reload } = oidc;
   const usesReload = journal === undefined ? reload.enabled : journal.apply === 'reload';
@@ -152,7 +160,7 @@ function buildPlanSettings(
     minWaitMs: restart.minimumWaitSeconds * 1000,
     goneTimeoutMs: restart.stopTimeoutSeconds * 1000,
     readyTimeoutMs: restart.readyTimeoutSeconds * 1000,
-    file: journal?.file ?? caFileOf(oidc),
+    file: journal?.file ?? getCaFilePath(oidc),
     reload: usesReload
       ? { timeoutMs: reload.timeoutSeconds * 1000, otherwiseRestart: reload.restartWithoutMetric }
       : undefined,
@@ -170,22 +178,22 @@ function buildFileText(
   currentText: string,
   filterBundle: (bundle: string) => string,
 ): string {
-  if (!reload.enabled) return bundleFor(trust, filterBundle(currentText)).text;
+  if (!reload.enabled) return buildNodeBundle(trust, filterBundle(currentText)).text;
   const { issuerURL = '' } = reload;
   const currentCa = readIssuerCa(currentText, issuerURL);
-  const { text } = bundleFor(trust, filterBundle(currentCa));
+  const { text } = buildNodeBundle(trust, filterBundle(currentCa));
   return text === currentCa ? currentText : writeIssuerCa(currentText, issuerURL, text);
 }
 
 /** Combines the two things that restart a stopped rollout: the spec's generation and the retry annotation. */
-export function retryOf({ metadata }: RollJob['ingress']): string {
-  return `${metadata.generation} ${metadata.annotations?.[RETRY] ?? ''}`;
+export function getRetryKey({ metadata }: RolloutJob['ingress']): string {
+  return `${metadata.generation} ${metadata.annotations?.[RETRY_ANNOTATION] ?? ''}`;
 }
 
 /**
  * Identifies the CA bundle, spec and retry annotation of a stopped rollout. No work starts on a node until this value
  * changes.
  */
-export function stopSignature({ source, ingress }: Pick<RollJob, 'source' | 'ingress'>): string {
-  return `${hashOf(source?.facts.caBundle ?? '').slice(0, 16)} ${retryOf(ingress)}`;
+export function computeStopSignature({ source, ingress }: Pick<RolloutJob, 'source' | 'ingress'>): string {
+  return `${sha256Hex(source?.facts.caBundle ?? '').slice(0, 16)} ${getRetryKey(ingress)}`;
 }

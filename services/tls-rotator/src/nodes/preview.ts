@@ -1,30 +1,30 @@
 import type { KubeClient } from '../kube/client.ts';
-import { isUnfinished, nextAction } from '../rules/node-machine.ts';
-import { gateFor } from '../rules/rollout.ts';
-import type { Allowed, OidcSpec } from '../spec.ts';
+import { chooseNextAction, hasUnfinishedWork } from '../rules/node-machine.ts';
+import { findRestartBlocker } from '../rules/rollout.ts';
+import type { Allowlist, OidcSpec } from '../spec.ts';
 import { inspectNodes, type NodeInspection } from './look.ts';
-import { type NodeRoller, type NodeStep, type PlanJob, stopSignature } from './plan-node.ts';
+import { computeStopSignature, type NodeRoller, type NodeStep, type RolloutPlanJob } from './plan-node.ts';
 import { createNodeSession } from './session.ts';
 
 /** Whether a node has the desired files and its API server is running with them. */
-export function isDone({ facts, plan, ready, loaded }: NodeInspection): boolean {
+export function isNodeDone({ facts, plan, ready, loaded }: NodeInspection): boolean {
   if (facts === undefined || plan === undefined) return false;
   const gate = 'asked later';
-  return nextAction(facts, plan, { ready, loaded, gate, gateReload: gate }).do === 'nothing';
+  return chooseNextAction(facts, plan, { ready, loaded, gate, gateReload: gate }).do === 'nothing';
 }
 
-export async function planNodes(
-  deps: { client: KubeClient; allowed: Allowed; namespace: string },
-  job: PlanJob,
+export async function previewRollout(
+  deps: { client: KubeClient; allowed: Allowlist; namespace: string },
+  job: RolloutPlanJob,
 ): ReturnType<NodeRoller['plan']> {
   await using sessions = new AsyncDisposableStack();
   const inspections = await inspectNodes(deps, job, (node) => sessions.use(createNodeSession(node)));
   const steps = inspections.map((inspection) => previewStep(inspection, inspections, job.oidc));
   const { stopped } = job.status;
   return {
-    // Use the same order as `pickNode`: work in progress first, and unreachable nodes last.
+    // Use the same order as `pickNextNode`: work in progress first, and unreachable nodes last.
     steps: steps.toSorted((a, b) => getStepRank(a) - getStepRank(b)),
-    stopped: stopped?.for === stopSignature(job) ? stopped : undefined,
+    stopped: stopped?.for === computeStopSignature(job) ? stopped : undefined,
   };
 }
 
@@ -46,16 +46,16 @@ function previewStep(
     why: reason,
   });
   if (facts === undefined || plan === undefined) return buildStep('unreachable', fault ?? '');
-  if (isDone(inspection)) return buildStep('done', '');
+  if (isNodeDone(inspection)) return buildStep('done', '');
   if (inspection.obstacle !== undefined) return buildStep('wait', inspection.obstacle.message);
-  if (isUnfinished(facts)) return buildStep('finish', 'work on this node is unfinished');
+  if (hasUnfinishedWork(facts)) return buildStep('finish', 'work on this node is unfinished');
   const views = inspections.map((other) => ({ name: other.node.name, ready: other.ready }));
-  const action = nextAction(facts, plan, {
+  const action = chooseNextAction(facts, plan, {
     ready,
     probeError,
     loaded,
-    gate: gateFor(node.name, views, oidc.restart.allowDowntime),
-    gateReload: gateFor(node.name, views, true),
+    gate: findRestartBlocker(node.name, views, oidc.restart.allowDowntime),
+    gateReload: findRestartBlocker(node.name, views, true),
   });
   if (action.do === 'wait') return buildStep('wait', action.reason);
   if (action.do === 'fail') return buildStep('stop', `${action.step}: ${action.reason}`);

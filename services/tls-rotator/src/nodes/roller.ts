@@ -1,25 +1,31 @@
 import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import type { KubeClient } from '../kube/client.ts';
-import type { Recorder } from '../record/recorder.ts';
-import { isUnfinished } from '../rules/node-machine.ts';
-import { describeRivals } from '../rules/node-messages.ts';
-import { gateFor, pickNode } from '../rules/rollout.ts';
-import type { Allowed } from '../spec.ts';
+import type { ActivityRecorder } from '../record/recorder.ts';
+import { hasUnfinishedWork } from '../rules/node-machine.ts';
+import { describeDuplicateManifests } from '../rules/node-messages.ts';
+import { findRestartBlocker, pickNextNode } from '../rules/rollout.ts';
+import type { Allowlist } from '../spec.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { type DriveJob, type DriveResult, driveNode } from './drive-node.ts';
+import { type DriveNodeJob, type DriveNodeResult, driveNode } from './drive-node.ts';
 import { inspectNodes, type NodeInspection } from './look.ts';
 import { findObstacle, withObstacle } from './obstacles.ts';
-import { doneResult, type NodeRoller, type RollJob, type RollResult, stopSignature } from './plan-node.ts';
-import { isDone, planNodes } from './preview.ts';
+import {
+  buildDoneResult,
+  computeStopSignature,
+  type NodeRoller,
+  type RolloutJob,
+  type RolloutResult,
+} from './plan-node.ts';
+import { isNodeDone, previewRollout } from './preview.ts';
 import { createNodeSession, type NodeSession } from './session.ts';
 import { createSettledGuard, type SettledGuard } from './settled.ts';
-import { createNodeStatusRows, isBegun, type NodeStatusRows } from './status-rows.ts';
+import { createNodeStatusRows, isNodeInProgress, type NodeStatusRows } from './status-rows.ts';
 
 type RollerDeps = {
   client: KubeClient;
-  allowed: Allowed;
+  allowed: Allowlist;
   telemetry: Telemetry;
-  recorder: Recorder;
+  recorder: ActivityRecorder;
   isLeader: () => boolean;
   namespace: string;
   pollMs: number;
@@ -50,7 +56,7 @@ export function createNodeRoller(deps: RollerDeps): NodeRoller {
       states.set(uid, state);
       return await state.unlessSettled(job, () => rollOnce(deps, job, state));
     },
-    plan: (job) => planNodes(deps, job),
+    plan: (job) => previewRollout(deps, job),
     forget(uid) {
       const state = states.get(uid);
       states.delete(uid);
@@ -62,7 +68,7 @@ export function createNodeRoller(deps: RollerDeps): NodeRoller {
   };
 }
 
-async function rollOnce(deps: RollerDeps, job: RollJob, state: RolloutState): Promise<RollResult> {
+async function rollOnce(deps: RollerDeps, job: RolloutJob, state: RolloutState): Promise<RolloutResult> {
   let inspections: readonly NodeInspection[];
   try {
     inspections = await inspectNodes(deps, job, (node) => getOrCreateSession(state, node));
@@ -72,7 +78,7 @@ async function rollOnce(deps: RollerDeps, job: RollJob, state: RolloutState): Pr
   }
   const statusRows = createNodeStatusRows(job.status.nodes ?? [], inspections);
   const obstacle = findObstacle(inspections, state.downSince, job.oidc.restart.readyTimeoutSeconds * 1000);
-  const onProgress = (result: RollResult) => job.onProgress(withObstacle(result, obstacle));
+  const onProgress = (result: RolloutResult) => job.onProgress(withObstacle(result, obstacle));
   return withObstacle(
     await rollNextNode(deps, { ...job, onProgress, looks: inspections, book: statusRows }),
     obstacle,
@@ -90,37 +96,48 @@ function getOrCreateSession(
   return session;
 }
 
-function toRefusedResult(error: ColonnadeError, { status }: RollJob): RollResult {
+function toRefusedResult(error: ColonnadeError, { status }: RolloutJob): RolloutResult {
   if (error.retryable || error.code === 'unauthorized') throw error;
   const reason = error.code === 'forbidden' ? 'NotAllowed' : 'NodesNotReachable';
   const { nodes = [] } = status;
-  return { state: 'stopped', reason, message: error.message, nodes, unfinished: nodes.some(isBegun) };
+  return {
+    state: 'stopped',
+    reason,
+    message: error.message,
+    nodes,
+    unfinished: nodes.some(isNodeInProgress),
+  };
 }
 
-type RolloutContext = RollJob & { looks: readonly NodeInspection[]; book: NodeStatusRows };
+type RolloutContext = RolloutJob & { looks: readonly NodeInspection[]; book: NodeStatusRows };
 
-async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<RollResult> {
+async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<RolloutResult> {
   const { looks: inspections, book: statusRows, status, source } = context;
   // A node that needs no change only gets a warning about other manifests, so that they cannot block a renewal.
   for (const inspection of inspections)
-    if (source !== undefined && inspection.facts !== undefined && isDone(inspection))
-      statusRows.note(inspection.node.name, 'Done', describeRivals(inspection.facts) ?? '', inspection.facts);
+    if (source !== undefined && inspection.facts !== undefined && isNodeDone(inspection))
+      statusRows.note(
+        inspection.node.name,
+        'Done',
+        describeDuplicateManifests(inspection.facts) ?? '',
+        inspection.facts,
+      );
   const views = inspections.map((inspection) => ({
     name: inspection.node.name,
     ready: inspection.ready,
     unreachable: inspection.facts === undefined,
-    unfinished: inspection.facts !== undefined && isUnfinished(inspection.facts),
-    done: isDone(inspection),
+    unfinished: inspection.facts !== undefined && hasUnfinishedWork(inspection.facts),
+    done: isNodeDone(inspection),
   }));
-  const signature = stopSignature(context);
+  const signature = computeStopSignature(context);
   const stopped = status.stopped?.for === signature ? status.stopped : undefined;
   const nextNode =
-    stopped === undefined || views.some((view) => view.unfinished) ? pickNode(views) : undefined;
+    stopped === undefined || views.some((view) => view.unfinished) ? pickNextNode(views) : undefined;
   const inspection = inspections.find((candidate) => candidate.node.name === nextNode?.name);
   const unreachable = inspections.filter((candidate) => candidate.facts === undefined);
   if (inspection?.facts === undefined) {
     if (stopped !== undefined) return buildStoppedResult(stopped, statusRows, false);
-    if (unreachable.length === 0) return doneResult(statusRows.rows());
+    if (unreachable.length === 0) return buildDoneResult(statusRows.rows());
     return buildWaitingResult(
       deps,
       statusRows,
@@ -139,7 +156,7 @@ async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<
       deps,
       statusRows,
       describeWait(inspection, result),
-      result.end === 'waiting' && isUnfinished(inspection.facts),
+      result.end === 'waiting' && hasUnfinishedWork(inspection.facts),
     );
   const { step, output, unfinished } = result;
   const stop = { node: inspection.node.name, step, output };
@@ -156,7 +173,7 @@ async function rollNextNode(deps: RollerDeps, context: RolloutContext): Promise<
 /** An API server that failed with the old CA may still recover, so look again after this many polling intervals. */
 const RECHECK_POLLS = 30;
 
-function describeWait({ node, obstacle }: NodeInspection, result: DriveResult): string {
+function describeWait({ node, obstacle }: NodeInspection, result: DriveNodeResult): string {
   return result.end === 'waiting' ? `${node.name}: ${obstacle?.message ?? result.message}` : '';
 }
 
@@ -165,7 +182,7 @@ function buildWaitingResult(
   statusRows: NodeStatusRows,
   message: string,
   unfinished: boolean,
-): RollResult {
+): RolloutResult {
   return {
     state: 'working',
     reason: 'RollingOut',
@@ -177,10 +194,10 @@ function buildWaitingResult(
 }
 
 function buildStoppedResult(
-  stopped: NonNullable<RollResult['stopped']>,
+  stopped: NonNullable<RolloutResult['stopped']>,
   statusRows: NodeStatusRows,
   unfinished: boolean,
-): RollResult {
+): RolloutResult {
   const message = `${stopped.node}: ${stopped.step}: ${stopped.output}`;
   return {
     state: 'stopped',
@@ -194,7 +211,7 @@ function buildStoppedResult(
 
 /** Whether a node with work in progress has become unreachable. */
 function hasUnreachableWork(statusRows: NodeStatusRows): boolean {
-  return statusRows.rows().some((row) => row.phase === 'Unreachable' && isBegun(row));
+  return statusRows.rows().some((row) => row.phase === 'Unreachable' && isNodeInProgress(row));
 }
 
 function createDriveJob(
@@ -202,7 +219,7 @@ function createDriveJob(
   context: RolloutContext,
   inspection: NodeInspection,
   isQuiet: boolean,
-): DriveJob {
+): DriveNodeJob {
   const { looks: inspections, book: statusRows, oidc, ingress } = context;
   const { access } = inspection;
   const { name } = inspection.node;
@@ -226,8 +243,8 @@ function createDriveJob(
         others.map(async (other) => ({ name: other.node.name, ready: await other.session.ready(access) })),
       );
       return {
-        gate: gateFor(name, views, oidc.restart.allowDowntime),
-        gateReload: gateFor(name, views, true),
+        gate: findRestartBlocker(name, views, oidc.restart.allowDowntime),
+        gateReload: findRestartBlocker(name, views, true),
       };
     },
     async onPhase(phase, phaseMessage, facts) {

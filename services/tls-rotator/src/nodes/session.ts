@@ -1,12 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
-import { LOOPBACK, listeningAddress } from '../rules/manifest.ts';
+import { getListeningAddress, LOOPBACK } from '../rules/manifest.ts';
 import type { NodeFacts } from '../rules/node-facts.ts';
-import { caFileOf, type OidcSpec } from '../spec.ts';
+import { getCaFilePath, type OidcSpec } from '../spec.ts';
 import { connectSsh } from '../ssh/connect.ts';
-import type { Ssh, SshTarget } from '../ssh/connection.ts';
-import { type ApiServerState, inspectApiServer, loadedConfig, type ReadyProbe } from './api-server.ts';
-import { parseLook } from './parse-look.ts';
+import type { SshConnection, SshTarget } from '../ssh/connection.ts';
+import {
+  type ApiServerState,
+  fetchLoadedConfigHash,
+  inspectApiServer,
+  type ReadyProbe,
+} from './api-server.ts';
+import { parseNodeFacts } from './parse-look.ts';
 
 /** Paths on a node, which are passed to the helper script as arguments. */
 type NodePaths = { manifest: string; ca: string; key: string | undefined };
@@ -41,7 +46,7 @@ type HelperVerb =
  * or sudo fails
  */
 async function runHelper(
-  ssh: Ssh,
+  ssh: SshConnection,
   paths: NodePaths,
   {
     verb,
@@ -61,7 +66,7 @@ async function runHelper(
     paths.key ?? '-',
     ...args,
   ];
-  const command = [...(user === 'root' ? [] : ['sudo', '-n', '--']), ...argv].map(quote).join(' ');
+  const command = [...(user === 'root' ? [] : ['sudo', '-n', '--']), ...argv].map(shellQuote).join(' ');
   const { code, stdout, stderr } = await ssh.run(command, input, STEP_TIMEOUT_MS);
   const markerIndex = stdout.indexOf(OUTPUT_MARKER);
   if (code === 0 && markerIndex >= 0) return stdout.slice(markerIndex + OUTPUT_MARKER.length);
@@ -75,14 +80,14 @@ async function runHelper(
 }
 
 /** Quotes a string as a single POSIX shell word. */
-export function quote(word: string): string {
+export function shellQuote(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 export type NodeAddress = { name: string; address: string };
 
 /** The connection details for the nodes of one IngressTLS during one pass. */
-export type Access = {
+export type NodeSessionAccess = {
   ssh: Omit<SshTarget, 'host'>;
   paths: NodePaths;
   probe: Omit<ReadyProbe, 'host'>;
@@ -92,34 +97,37 @@ export type Access = {
 export type NodeSession = AsyncDisposable & {
   node: NodeAddress;
   /** @throws ColonnadeError from `connectSsh` and `runHelper` */
-  look(access: Access): Promise<NodeFacts>;
-  readCa(access: Access): Promise<string>;
+  look(access: NodeSessionAccess): Promise<NodeFacts>;
+  readCa(access: NodeSessionAccess): Promise<string>;
   /** Returns an empty string if the manifest is not in its folder. */
-  readManifest(access: Access): Promise<string>;
+  readManifest(access: NodeSessionAccess): Promise<string>;
   /** Reads the backup of the original file, which is stored next to the journal. */
-  readPrevious(access: Access): Promise<string>;
+  readPrevious(access: NodeSessionAccess): Promise<string>;
   /** Checks the API server at the address that the latest `look` found. */
-  inspect(access: Access): Promise<ApiServerState>;
-  ready(access: Access): Promise<boolean>;
+  inspect(access: NodeSessionAccess): Promise<ApiServerState>;
+  ready(access: NodeSessionAccess): Promise<boolean>;
   /** Returns the SHA-256 of the API server's loaded authentication configuration, or undefined if it reports none. */
-  loaded(access: Access): Promise<string | undefined>;
-  run(access: Access, step: { verb: HelperVerb; args?: readonly string[]; input?: string }): Promise<void>;
+  loaded(access: NodeSessionAccess): Promise<string | undefined>;
+  run(
+    access: NodeSessionAccess,
+    step: { verb: HelperVerb; args?: readonly string[]; input?: string },
+  ): Promise<void>;
 };
 
-export function pathsOf(oidc: OidcSpec): NodePaths {
+export function getNodePaths(oidc: OidcSpec): NodePaths {
   const { restart, writeKey } = oidc;
   return {
     manifest: restart.manifestPath,
-    ca: caFileOf(oidc),
+    ca: getCaFilePath(oidc),
     key: writeKey.enabled ? writeKey.path : undefined,
   };
 }
 
 export function createNodeSession(node: NodeAddress): NodeSession {
-  let ssh: Ssh | undefined;
+  let ssh: SshConnection | undefined;
   let connectedSignature = '';
   let host = LOOPBACK;
-  const ensureConnected = async (access: Access): Promise<Ssh> => {
+  const ensureConnected = async (access: NodeSessionAccess): Promise<SshConnection> => {
     // Reconnect if the key or the pinned host keys have changed, or if forwarding was refused, because a fixed
     // sshd_config applies only to new connections.
     const signature = JSON.stringify(access.ssh);
@@ -130,10 +138,10 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     return ssh;
   };
   const callHelper = async (
-    access: Access,
+    access: NodeSessionAccess,
     step: { verb: HelperVerb; args?: readonly string[]; input?: string },
   ) => runHelper(await ensureConnected(access), access.paths, { ...step, user: access.ssh.user });
-  const inspectServer = (access: Access) =>
+  const inspectServer = (access: NodeSessionAccess) =>
     ensureConnected(access).then(
       (connection) => inspectApiServer(connection, { ...access.probe, host }),
       ({ message }: Error) => ({ ready: false, probeError: message }),
@@ -142,8 +150,8 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     node,
     inspect: inspectServer,
     async look(access) {
-      const { words, ...facts } = parseLook(await callHelper(access, { verb: 'look' }), access.paths.ca);
-      host = listeningAddress(words, access.probe.port);
+      const { words, ...facts } = parseNodeFacts(await callHelper(access, { verb: 'look' }), access.paths.ca);
+      host = getListeningAddress(words, access.probe.port);
       return facts;
     },
     readCa: (access) => callHelper(access, { verb: 'read-ca' }),
@@ -152,7 +160,7 @@ export function createNodeSession(node: NodeAddress): NodeSession {
     ready: async (access) => (await inspectServer(access)).ready,
     async loaded(access) {
       try {
-        return await loadedConfig(await ensureConnected(access), { ...access.probe, host });
+        return await fetchLoadedConfigHash(await ensureConnected(access), { ...access.probe, host });
       } catch {
         return undefined;
       }

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockClocks } from '../../../../test/support/mock-clocks.ts';
-import { doneResult, type RollJob } from './plan-node.ts';
+import { buildDoneResult, type RolloutJob } from './plan-node.ts';
 import { createSettledGuard } from './settled.ts';
 
 test('a pass between resyncs skips the nodes without delaying their next inspection', async (t) => {
   mockClocks(t);
-  const roll = t.mock.fn(async () => doneResult([]));
+  const roll = t.mock.fn(async () => buildDoneResult([]));
   const unlessSettled = createSettledGuard(1000);
-  const job = { ingress: { metadata: {} }, status: {} } as RollJob;
+  const job = { ingress: { metadata: {} }, status: {} } as RolloutJob;
   await unlessSettled(job, roll);
   t.mock.timers.tick(900);
   assert.equal((await unlessSettled(job, roll)).againMs, 100);

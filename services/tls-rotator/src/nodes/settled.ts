@@ -1,9 +1,15 @@
-import { hashOf } from '../rules/certificates.ts';
-import { mayDropOld } from '../rules/rollout.ts';
-import { doneResult, type RollJob, type RollResult, retryOf, trustOf } from './plan-node.ts';
+import { sha256Hex } from '../rules/certificates.ts';
+import { canDropOldCas } from '../rules/rollout.ts';
+import {
+  buildDoneResult,
+  buildTrustFacts,
+  getRetryKey,
+  type RolloutJob,
+  type RolloutResult,
+} from './plan-node.ts';
 
 /** Calls `roll` unless the nodes are already up to date. */
-export type SettledGuard = (job: RollJob, roll: () => Promise<RollResult>) => Promise<RollResult>;
+export type SettledGuard = (job: RolloutJob, roll: () => Promise<RolloutResult>) => Promise<RolloutResult>;
 
 /**
  * Creates a guard that skips an IngressTLS's nodes once they are all done, until `resyncMs` has passed or their desired
@@ -15,7 +21,7 @@ export function createSettledGuard(resyncMs: number): SettledGuard {
     const signature = hashDesiredState(job);
     const requeueMs = settled?.sign === signature ? settled.untilMs - performance.now() : 0;
     // Return the remaining time, or every skipped pass would postpone the next inspection.
-    if (requeueMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs: requeueMs };
+    if (requeueMs > 0) return { ...buildDoneResult(job.status.nodes ?? []), againMs: requeueMs };
     const result = await roll();
     settled =
       result.state === 'done' ? { sign: signature, untilMs: performance.now() + resyncMs } : undefined;
@@ -24,11 +30,18 @@ export function createSettledGuard(resyncMs: number): SettledGuard {
 }
 
 /** Hashes everything that determines the nodes' desired state. */
-function hashDesiredState(job: RollJob): string {
+function hashDesiredState(job: RolloutJob): string {
   const { oidc, source } = job;
-  const canDropOldCa = source !== undefined && mayDropOld(trustOf(job, source.facts.caBundle ?? ''));
+  const canDropOldCa =
+    source !== undefined && canDropOldCas(buildTrustFacts(job, source.facts.caBundle ?? ''));
   const { caBundle = '' } = source?.facts ?? {};
-  return hashOf(
-    JSON.stringify([oidc, hashOf(caBundle), hashOf(source?.caKey ?? ''), canDropOldCa, retryOf(job.ingress)]),
+  return sha256Hex(
+    JSON.stringify([
+      oidc,
+      sha256Hex(caBundle),
+      sha256Hex(source?.caKey ?? ''),
+      canDropOldCa,
+      getRetryKey(job.ingress),
+    ]),
   );
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeFacts } from '../rules/node-facts.ts';
 import type { NodeInspection } from './look.ts';
-import { createNodeStatusRows, isBegun } from './status-rows.ts';
+import { createNodeStatusRows, isNodeInProgress } from './status-rows.ts';
 
 test('work counts as started even in the same second that earlier work finished', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
@@ -13,7 +13,7 @@ test('work counts as started even in the same second that earlier work finished'
   );
   const inProgressFlags = (['Writing', 'Done', 'Writing'] as const).map((phase) => {
     statusRows.note('one', phase, '', facts);
-    return statusRows.rows().some(isBegun);
+    return statusRows.rows().some(isNodeInProgress);
   });
   assert.deepEqual(inProgressFlags, [true, false, true]);
 });

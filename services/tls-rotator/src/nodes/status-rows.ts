@@ -1,8 +1,8 @@
-import { hashOnNode, type NodeFacts } from '../rules/node-facts.ts';
-import { isUnfinished } from '../rules/node-machine.ts';
-import { type NodePhase, type NodeStatus, nowInSeconds } from '../status.ts';
+import { getNodeCaHash, type NodeFacts } from '../rules/node-facts.ts';
+import { hasUnfinishedWork } from '../rules/node-machine.ts';
+import { getKubeTimestamp, type NodePhase, type NodeStatus } from '../status.ts';
 import type { NodeInspection } from './look.ts';
-import { isDone } from './preview.ts';
+import { isNodeDone } from './preview.ts';
 
 /** Tracks the rows of `status.nodes` during a pass. */
 export type NodeStatusRows = {
@@ -15,7 +15,7 @@ export type NodeStatusRows = {
  * Whether work on a node started but was never seen to finish. Such a node must not be forgotten, even if it is
  * `Unreachable`.
  */
-export function isBegun({ startedAt, finishedAt }: NodeStatus): boolean {
+export function isNodeInProgress({ startedAt, finishedAt }: NodeStatus): boolean {
   return startedAt !== undefined && (finishedAt === undefined || finishedAt < startedAt);
 }
 
@@ -32,15 +32,15 @@ export function createNodeStatusRows(
     note(name, phase, message, facts) {
       const previousRow = rows.get(name);
       if (previousRow === undefined) return false;
-      const row: NodeStatus = { ...previousRow, phase, message, caHash: hashOnNode(facts) };
+      const row: NodeStatus = { ...previousRow, phase, message, caHash: getNodeCaHash(facts) };
       if (message === '') delete row.message;
       if (phase === 'Writing' && previousRow.phase !== 'Writing') {
-        row.startedAt = nowInSeconds();
-        // An earlier `finishedAt` in the same second would hide this work from `isBegun`.
+        row.startedAt = getKubeTimestamp();
+        // An earlier `finishedAt` in the same second would hide this work from `isNodeInProgress`.
         delete row.finishedAt;
       }
       if ((phase === 'Done' || phase === 'RolledBack') && previousRow.phase !== phase)
-        row.finishedAt = nowInSeconds();
+        row.finishedAt = getKubeTimestamp();
       rows.set(name, row);
       return previousRow.phase !== phase || (previousRow.message ?? '') !== message;
     },
@@ -59,18 +59,18 @@ function buildInitialRow(previousRows: readonly NodeStatus[], inspection: NodeIn
   if (facts === undefined) return { ...carriedFields, phase: 'Unreachable', message: fault ?? '' };
   // A node that finished an earlier rollout is not done while it waits for its turn in this one.
   const isOutdated =
-    carriedFields.phase === 'Unreachable' || (carriedFields.phase === 'Done' && !isDone(inspection));
+    carriedFields.phase === 'Unreachable' || (carriedFields.phase === 'Done' && !isNodeDone(inspection));
   const phase = isOutdated ? 'Pending' : carriedFields.phase;
   const row = {
     ...carriedFields,
     ...node,
     phase,
-    caHash: hashOnNode(facts),
+    caHash: getNodeCaHash(facts),
     ...(message !== undefined && (phase === 'RolledBack' || phase === 'Failed') ? { message } : {}),
     ...(fingerprint === undefined ? {} : { fingerprint }),
   };
   // A previous rotator finished this work but exited before it could update the status.
-  return isBegun(row) && !isUnfinished(facts)
-    ? { ...row, phase: 'Pending', finishedAt: nowInSeconds() }
+  return isNodeInProgress(row) && !hasUnfinishedWork(facts)
+    ? { ...row, phase: 'Pending', finishedAt: getKubeTimestamp() }
     : row;
 }

@@ -3,7 +3,7 @@ import {
   type BusConfig,
   connectService,
   type Route,
-  type ServedService,
+  type RunningBusService,
   type ServiceDescription,
 } from '@colonnade/bus';
 import { ColonnadeError, type PeerChannel, startCall } from '@colonnade/contracts';
@@ -11,7 +11,7 @@ import type { Logger } from '@colonnade/service-kit';
 import type { Flows } from '@colonnade/service-kit/flow';
 import type { SpoolItem } from './spool.ts';
 
-export type LateBus = AsyncDisposable & {
+export type DeferredBus = AsyncDisposable & {
   /**
    * Connects and starts serving requests. A job retries this until it succeeds.
    * @throws ColonnadeError `bus_unavailable`
@@ -29,10 +29,10 @@ export type LateBus = AsyncDisposable & {
 const PUBLISH_TIMEOUT_MS = 5000;
 
 /** Creates a NATS connection that can be established later, so that a rotation never waits for NATS. */
-export function createLateBus(config: BusConfig, logger: Logger, flows?: Flows): LateBus {
+export function createDeferredBus(config: BusConfig, logger: Logger, flows?: Flows): DeferredBus {
   let bus: Bus | undefined;
   let serveArgs: [ServiceDescription, readonly Route[]] | undefined;
-  let serving: Promise<ServedService> | undefined;
+  let serving: Promise<RunningBusService> | undefined;
   let listenArgs: Parameters<PeerChannel['listen']> | undefined;
   let subscription: Disposable | undefined;
   return {

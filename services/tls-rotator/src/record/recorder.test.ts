@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Condition, ConditionType, NodePhase, Status } from '../status.ts';
-import { notesOf } from './recorder.ts';
+import type { Condition, ConditionType, IngressTlsStatus, NodePhase } from '../status.ts';
+import { listStatusEvents } from './recorder.ts';
 
 const condition = (type: ConditionType, status: 'True' | 'False', reason: string): Condition => ({
   type,
@@ -11,7 +11,7 @@ const condition = (type: ConditionType, status: 'True' | 'False', reason: string
   observedGeneration: 1,
   lastTransitionTime: '',
 });
-const buildStatus = (degraded: string, phase: NodePhase, updated = 0): Status => ({
+const buildStatus = (degraded: string, phase: NodePhase, updated = 0): IngressTlsStatus => ({
   targets: { updated, unchanged: 0, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 },
   nodes: [{ name: 'n', address: 'a', phase }],
   conditions: [
@@ -20,8 +20,8 @@ const buildStatus = (degraded: string, phase: NodePhase, updated = 0): Status =>
     condition('Ready', 'True', 'Rotated'),
   ],
 });
-const listEvents = (before: Status, after: Status) =>
-  notesOf(before, after).map(({ reason, event }) => event ?? reason);
+const listEvents = (before: IngressTlsStatus, after: IngressTlsStatus) =>
+  listStatusEvents(before, after).map(({ reason, event }) => event ?? reason);
 
 test('reports each change once, and nothing else', () => {
   const healthy = buildStatus('', 'Done');
@@ -58,6 +58,8 @@ test('reports Recovered once, when Ready becomes True again', () => {
     buildTimedStatus('False', 'False', [2, 4]),
     buildTimedStatus('False', 'True', [2, 5]),
   ];
-  const eventsPerStep = timeline.slice(1).map((after, index) => listEvents(timeline[index] as Status, after));
+  const eventsPerStep = timeline
+    .slice(1)
+    .map((after, index) => listEvents(timeline[index] as IngressTlsStatus, after));
   assert.deepEqual(eventsPerStep, [[], ['tls.recovered'], [], []]);
 });

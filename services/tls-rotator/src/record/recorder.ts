@@ -9,14 +9,14 @@ import {
   toColonnadeError,
   zCloudEvent,
 } from '@colonnade/contracts';
-import { FIELD_MANAGER, GROUP, type KubeClient, VERSION } from '../kube/client.ts';
+import { API_GROUP, API_VERSION, FIELD_MANAGER, type KubeClient } from '../kube/client.ts';
 import type { IngressTls } from '../spec.ts';
-import { type ConditionType, type NodeStatus, nowInSeconds, type Status } from '../status.ts';
+import { type ConditionType, getKubeTimestamp, type IngressTlsStatus, type NodeStatus } from '../status.ts';
 import type { Spool } from './spool.ts';
 
 /** Reports activity as Kubernetes Events, bus events and audit records. A failure to report never stops the work. */
-export type Recorder = {
-  statusChanged(ingress: IngressTls, before: Status, after: Status): Promise<void>;
+export type ActivityRecorder = {
+  statusChanged(ingress: IngressTls, before: IngressTlsStatus, after: IngressTlsStatus): Promise<void>;
   secretsChanged(ingress: IngressTls, secretName: string, changes: readonly SecretChange[]): Promise<void>;
   /** Records a step that was performed or attempted on a node. */
   nodeChanged(ingress: IngressTls, facts: { node: string; act: string; failure?: string }): Promise<void>;
@@ -26,7 +26,7 @@ export type Recorder = {
 export type SecretChange = { namespace: string; outcome: 'created' | 'updated' | 'deleted' };
 const VERBS = { created: 'create', updated: 'patch', deleted: 'delete' } as const;
 
-export type RecorderDeps = {
+export type ActivityRecorderDeps = {
   client: KubeClient;
   spool: Spool;
   auditor: AuditRecorder;
@@ -37,13 +37,13 @@ export type RecorderDeps = {
 
 type StatusEvent = { type: 'Normal' | 'Warning'; reason: string; message: string; event?: TlsEventType };
 
-export function createRecorder(deps: RecorderDeps): Recorder {
+export function createActivityRecorder(deps: ActivityRecorderDeps): ActivityRecorder {
   const emit = async (ingress: IngressTls, statusEvents: readonly StatusEvent[]) => {
     await Promise.all(statusEvents.map((statusEvent) => sendKubeEvent(deps, ingress, statusEvent)));
     await deps.spool.put(statusEvents.flatMap((statusEvent) => toBusMessage(ingress, statusEvent) ?? []));
   };
   return {
-    statusChanged: (ingress, before, after) => emit(ingress, notesOf(before, after)),
+    statusChanged: (ingress, before, after) => emit(ingress, listStatusEvents(before, after)),
     async secretsChanged(ingress, name, changes) {
       const resource = { apiGroup: '', apiVersion: 'v1', resource: 'secrets' };
       const records = changes.map(({ namespace, outcome }) =>
@@ -60,7 +60,13 @@ export function createRecorder(deps: RecorderDeps): Recorder {
       recordAudit(deps, ingress, {
         verb: act,
         requestURI: `/nodes/${node}/${act}`,
-        objectRef: { apiGroup: GROUP, apiVersion: VERSION, resource: 'nodes', subresource: act, name: node },
+        objectRef: {
+          apiGroup: API_GROUP,
+          apiVersion: API_VERSION,
+          resource: 'nodes',
+          subresource: act,
+          name: node,
+        },
         outcome: failure === undefined ? { code: 200 } : { code: 500, reason: 'failed', message: failure },
       }),
     removed: (ingress) =>
@@ -78,13 +84,13 @@ type AuditedAction = {
 };
 
 async function recordAudit(
-  { auditor, username, failed }: RecorderDeps,
+  { auditor, username, failed }: ActivityRecorderDeps,
   { metadata }: IngressTls,
   action: AuditedAction,
 ): Promise<void> {
   const { verb, requestURI, objectRef, outcome } = action;
   const user = { username, groups: ['system:serviceaccounts'] };
-  const annotations = { [`${GROUP}/ingresstls`]: metadata.name, [`${GROUP}/uid`]: metadata.uid };
+  const annotations = { [`${API_GROUP}/ingresstls`]: metadata.name, [`${API_GROUP}/uid`]: metadata.uid };
   const request = { verb, requestURI, user, userAgent: 'tls-rotator', objectRef };
   await auditor
     .begin(request)
@@ -105,17 +111,17 @@ function toBusMessage({ metadata }: IngressTls, { event, reason, message }: Stat
 
 /** Events for cluster-scoped objects go in the `default` namespace. */
 async function sendKubeEvent(
-  { client, failed }: RecorderDeps,
+  { client, failed }: ActivityRecorderDeps,
   { metadata: { name, uid } }: IngressTls,
   statusEvent: StatusEvent,
 ): Promise<void> {
-  const now = nowInSeconds();
+  const now = getKubeTimestamp();
   const { type, reason, message } = statusEvent;
   const body = {
     apiVersion: 'v1',
     kind: 'Event',
     metadata: { generateName: `${name}.`, namespace: 'default' },
-    involvedObject: { kind: 'IngressTLS', apiVersion: `${GROUP}/${VERSION}`, name, uid },
+    involvedObject: { kind: 'IngressTLS', apiVersion: `${API_GROUP}/${API_VERSION}`, name, uid },
     type,
     reason,
     message: message.slice(0, 1000),
@@ -132,7 +138,7 @@ async function sendKubeEvent(
 }
 
 /** Describes the differences between two statuses. Anything unchanged is not reported again. */
-export function notesOf(before: Status, after: Status): StatusEvent[] {
+export function listStatusEvents(before: IngressTlsStatus, after: IngressTlsStatus): StatusEvent[] {
   const statusEvents: StatusEvent[] = [];
   const addEvent = (reason: string, message: string, event: TlsEventType) =>
     statusEvents.push({ type: 'Normal', reason, message, event });
@@ -175,7 +181,10 @@ function stripRetryTime(message: string): string {
  * Returns the failures that have a new cause. `Degraded` shows only the first failure, so the others need their own
  * Events.
  */
-function listNewFailures({ failures: previousFailures = [] }: Status, { failures = [] }: Status): string[] {
+function listNewFailures(
+  { failures: previousFailures = [] }: IngressTlsStatus,
+  { failures = [] }: IngressTlsStatus,
+): string[] {
   return failures
     .filter(
       ({ namespace, reason }) =>
@@ -188,7 +197,7 @@ function listNewFailures({ failures: previousFailures = [] }: Status, { failures
 }
 
 /** Whether the resource has been Degraded at any point since it was last Ready. */
-function wasDegraded(before: Status): boolean {
+function wasDegraded(before: IngressTlsStatus): boolean {
   const [degraded, ready] = [
     createConditionFinder(before)('Degraded'),
     createConditionFinder(before)('Ready'),
@@ -202,7 +211,7 @@ function isInActivePhase({ phase }: NodeStatus): boolean {
   return phase !== 'Done' && phase !== 'Pending' && phase !== 'Unreachable';
 }
 
-function createConditionFinder({ conditions = [] }: Status) {
+function createConditionFinder({ conditions = [] }: IngressTlsStatus) {
   return (type: ConditionType) => conditions.find((condition) => condition.type === type);
 }
 

@@ -5,7 +5,7 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 export type SpoolItem = { subject: string; msgId: string; payload: Uint8Array };
 
-export type SpoolWatcher = {
+export type SpoolTelemetry = {
   /** Reports the number of messages that NATS has not accepted yet. */
   pending(count: number): void;
   /** Reports messages dropped because the spool is full. A failed disk write is reported with a count of 0. */
@@ -39,7 +39,7 @@ const DRAFT_SUFFIX = '.draft';
 export async function openSpool(
   dir: string,
   publish: (item: SpoolItem) => Promise<void>,
-  telemetry: SpoolWatcher,
+  telemetry: SpoolTelemetry,
   wake: () => void,
 ): Promise<Spool> {
   await mkdir(dir, { recursive: true, mode: 0o700 });

@@ -5,7 +5,7 @@ import { isMap, isNode, isScalar, parseDocument, type YAMLMap } from 'yaml';
  * Sets an annotation in a YAML or JSON manifest, and leaves every other character as it is.
  * @returns undefined if that is not possible, for example because the annotations are an alias
  */
-export function annotate(text: string, key: string, value: string): string | undefined {
+export function setManifestAnnotation(text: string, key: string, value: string): string | undefined {
   const before = parseDocument(text);
   const metadata = before.get('metadata');
   if (before.errors.length > 0 || !isMap(metadata)) return undefined;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readIssuerCa, readLoadedHash, writeIssuerCa } from './auth-config.ts';
+import { parseLoadedHash, readIssuerCa, writeIssuerCa } from './auth-config.ts';
 
 const OLD_CA = '-----BEGIN CERTIFICATE-----\nAAA=\n-----END CERTIFICATE-----\n';
 const NEW_CA = '-----BEGIN CERTIFICATE-----\nBBB=\n-----END CERTIFICATE-----\n';
@@ -60,10 +60,10 @@ test("reads the loaded configuration's hash from the API server's metrics", () =
   const hash = 'a'.repeat(64);
   const name = 'apiserver_authentication_config_controller_last_config_info';
   assert.equal(
-    readLoadedHash(`${name}{apiserver_id_hash="sha256:${'b'.repeat(64)}",hash="sha256:${hash}"} 1`),
+    parseLoadedHash(`${name}{apiserver_id_hash="sha256:${'b'.repeat(64)}",hash="sha256:${hash}"} 1`),
     hash,
   );
-  assert.equal(readLoadedHash(`${name}{hash="sha256:${hash}",x="y"} 1`), hash);
+  assert.equal(parseLoadedHash(`${name}{hash="sha256:${hash}",x="y"} 1`), hash);
   for (const otherLine of [`# HELP ${name} …`, `${name}{hash=""} 1`, `x${name}{hash="sha256:${hash}"} 1`])
-    assert.equal(readLoadedHash(otherLine), undefined);
+    assert.equal(parseLoadedHash(otherLine), undefined);
 });

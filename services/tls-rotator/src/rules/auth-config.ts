@@ -52,6 +52,6 @@ const LOADED_HASH_PATTERN =
  * Extracts the SHA-256 of an API server's loaded configuration from one line of its metrics.
  * @returns undefined for any other line
  */
-export function readLoadedHash(line: string): string | undefined {
+export function parseLoadedHash(line: string): string | undefined {
   return LOADED_HASH_PATTERN.exec(line)?.[1];
 }

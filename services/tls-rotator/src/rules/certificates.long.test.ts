@@ -2,21 +2,27 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
-import { type Authority, expiringCa, type Issued, makeCa, runTool } from '../../test/pki.ts';
-import { bundleHolds, joinBundles } from './bundles.ts';
+import {
+  createExpiringCa,
+  createTestCa,
+  type IssuedCertificate,
+  runTool,
+  type TestCa,
+} from '../../test/pki.ts';
+import { hasAllCertificates, joinBundles } from './bundles.ts';
 import { checkSource, type SourceMaterial } from './certificates.ts';
 
 describe('the source', () => {
   let dir: TempDir;
-  let root: Authority;
-  let otherCa: Authority;
-  let intermediate: Authority;
-  let leaf: Issued;
+  let root: TestCa;
+  let otherCa: TestCa;
+  let intermediate: TestCa;
+  let leaf: IssuedCertificate;
   let validSource: SourceMaterial;
   before(async () => {
     dir = await tempDir('certificates');
-    root = makeCa(dir.path, 'root');
-    otherCa = makeCa(dir.path, 'other');
+    root = createTestCa(dir.path, 'root');
+    otherCa = createTestCa(dir.path, 'other');
     intermediate = root.intermediate('middle');
     leaf = intermediate.issue('ingress');
     validSource = { crt: leaf.cert + intermediate.cert, key: leaf.key, ca: root.cert };
@@ -55,7 +61,7 @@ describe('the source', () => {
   });
 
   test('is rejected if Kubernetes would get a CA that it cannot parse', () => {
-    const negative = makeCa(dir.path, 'negative', '-5');
+    const negative = createTestCa(dir.path, 'negative', '-5');
     const [problem = 'taken'] = listProblems({ ...validSource, ca: root.cert + negative.cert });
     assert.match(
       problem,
@@ -85,9 +91,9 @@ describe('the source', () => {
       `# ${otherCa.cert}`,
     ]) {
       assert.equal(joinBundles(root.cert, currentBundle), root.cert);
-      assert.ok(!bundleHolds(currentBundle, currentBundle));
+      assert.ok(!hasAllCertificates(currentBundle, currentBundle));
     }
-    assert.ok(bundleHolds(otherCa.cert.replaceAll('\n', '\r\n'), otherCa.cert));
+    assert.ok(hasAllCertificates(otherCa.cert.replaceAll('\n', '\r\n'), otherCa.cert));
   });
 
   test('is accepted when complete', () => {
@@ -157,7 +163,7 @@ describe('the source', () => {
 
   test('has expired CAs removed from its bundle with a warning, and is rejected if all have expired', () => {
     const later = Date.now() + 10 * 86_400_000;
-    const shortLivedCa = expiringCa(dir.path, 5);
+    const shortLivedCa = createExpiringCa(dir.path, 5);
     const verdict = checkSource({ ...validSource, ca: shortLivedCa + root.cert }, later);
     assert.ok(verdict.ok);
     assert.equal(verdict.facts.caBundle, root.cert);
@@ -265,13 +271,16 @@ describe('the source', () => {
   test('joins bundles with the new CAs first, skipping duplicates and unreadable blocks', () => {
     const joined = joinBundles(root.cert, `rubbish\n${otherCa.cert}${root.cert}`);
     assert.equal(joined, `${root.cert.trim()}\n${otherCa.cert.trim()}\n`);
-    assert.ok(bundleHolds(joined, root.cert));
-    assert.ok(bundleHolds(joined, otherCa.cert));
-    assert.ok(!bundleHolds(root.cert, joined));
-    const manyCas = Array.from({ length: 70 }, (_, i) => `${makeCa(dir.path, `many ${i}`).cert.trim()}\n`);
+    assert.ok(hasAllCertificates(joined, root.cert));
+    assert.ok(hasAllCertificates(joined, otherCa.cert));
+    assert.ok(!hasAllCertificates(root.cert, joined));
+    const manyCas = Array.from(
+      { length: 70 },
+      (_, i) => `${createTestCa(dir.path, `many ${i}`).cert.trim()}\n`,
+    );
     const largeBundle = joinBundles(root.cert, manyCas.join(''));
     assert.ok(
-      manyCas.every((ca) => bundleHolds(largeBundle, ca)),
+      manyCas.every((ca) => hasAllCertificates(largeBundle, ca)),
       'none is left out of a large one',
     );
   });

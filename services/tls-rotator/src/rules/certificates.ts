@@ -1,9 +1,15 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { ExpiryStages } from '@colonnade/contracts';
-import { stagesOf } from './expiry.ts';
-import { whyGoRefuses } from './go-x509/certificate.ts';
-import { BLOCK, lenientCertificates, writeBlocks, writeBundle, writeCertificates } from './pem.ts';
+import { computeExpiryStages } from './expiry.ts';
+import { findGoParseProblem } from './go-x509/certificate.ts';
+import {
+  formatBundle,
+  formatCertificates,
+  normalizePem,
+  PEM_BLOCK,
+  parseReadableCertificates,
+} from './pem.ts';
 
 /** The contents of the source Secret. */
 export type SourceMaterial = {
@@ -35,22 +41,24 @@ export type SourceFacts = {
   /** The CA bundle as written to nodes: in its original order, without duplicates or expired certificates. */
   caBundle: string | undefined;
   /** Problems that should be fixed but do not block the rotation. */
-  warnings: readonly Fault[];
+  warnings: readonly SourceProblem[];
 };
 
-export type SourceVerdict = { ok: true; facts: SourceFacts } | { ok: false; faults: readonly Fault[] };
+export type SourceVerdict =
+  | { ok: true; facts: SourceFacts }
+  | { ok: false; faults: readonly SourceProblem[] };
 
 /**
  * A problem with the source. `check` is a stable identifier. `reason` is human-readable and never quotes the Secret's
  * contents.
  */
-export type Fault = {
-  check: CheckName;
+export type SourceProblem = {
+  check: SourceCheckName;
   reason: string;
   /** When the problem will resolve itself, in epoch milliseconds. */
   untilMs?: number;
 };
-export type CheckName = 'pem' | 'key' | 'chain' | 'dates' | 'ca-bundle' | 'encoding';
+export type SourceCheckName = 'pem' | 'key' | 'chain' | 'dates' | 'ca-bundle' | 'encoding';
 
 const MAX_BYTES = 256 * 1024;
 /** The limit per file. More than this suggests that someone pasted in a whole trust store. */
@@ -68,7 +76,7 @@ const EXPLICIT_CURVE_PROBLEM =
 export function checkSource(material: SourceMaterial, nowMs: number): SourceVerdict {
   const chain = parseCertificates(material.crt, 'tls.crt');
   const bundle = material.ca === undefined ? undefined : parseCertificates(material.ca, 'the CA bundle');
-  const problems: Fault[] = [...chain.faults, ...(bundle?.faults ?? [])];
+  const problems: SourceProblem[] = [...chain.faults, ...(bundle?.faults ?? [])];
   const [leaf] = chain.certificates;
   const key = parseKey(material.key, 'tls.key');
   if (typeof key === 'string') problems.push({ check: 'key', reason: key });
@@ -89,7 +97,7 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
     problems.push(...unparsable, ...checkEncoding(bundle.certificates, 'the CA bundle', trusted));
   if (trusted?.length === 0) problems.push(...expired);
   if (problems.length > 0 || leaf === undefined) return { ok: false, faults: problems };
-  const normalized = { crt: writeCertificates(chain.certificates), key: writeBlocks(material.key) };
+  const normalized = { crt: formatCertificates(chain.certificates), key: normalizePem(material.key) };
   const contextProblem = checkTlsContext(normalized);
   if (contextProblem !== undefined) return { ok: false, faults: [contextProblem] };
   const { extraKey, unusedCa } = material;
@@ -98,12 +106,12 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
     ok: true,
     facts: {
       ...normalized,
-      extraKey: extraKey === undefined ? undefined : writeBlocks(extraKey),
+      extraKey: extraKey === undefined ? undefined : normalizePem(extraKey),
       notAfterMs: Math.min(...certificates.map((certificate) => Date.parse(certificate.validTo))),
-      stages: stagesOf(certificates),
-      chainFingerprint: hashOf(normalized.crt),
+      stages: computeExpiryStages(certificates),
+      chainFingerprint: sha256Hex(normalized.crt),
       leafFingerprint: createHash('sha256').update(leaf.raw).digest('hex'),
-      caBundle: trusted === undefined ? undefined : writeBundle(trusted),
+      caBundle: trusted === undefined ? undefined : formatBundle(trusted),
       warnings: [
         ...unparsable,
         ...expired,
@@ -114,7 +122,7 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
 }
 
 /** Checks that a TLS server can load the certificate and key. Key strength is left for the ingress to enforce. */
-function checkTlsContext({ crt, key }: { crt: string; key: string }): Fault | undefined {
+function checkTlsContext({ crt, key }: { crt: string; key: string }): SourceProblem | undefined {
   try {
     createSecureContext({ cert: crt, key, ciphers: 'DEFAULT@SECLEVEL=0' });
     return undefined;
@@ -124,7 +132,7 @@ function checkTlsContext({ crt, key }: { crt: string; key: string }): Fault | un
   }
 }
 
-export function hashOf(text: string | Uint8Array): string {
+export function sha256Hex(text: string | Uint8Array): string {
   return createHash('sha256').update(text).digest('hex');
 }
 
@@ -132,10 +140,10 @@ export function hashOf(text: string | Uint8Array): string {
 function parseCertificates(
   text: string,
   fileLabel: string,
-): { certificates: X509Certificate[]; faults: Fault[] } {
+): { certificates: X509Certificate[]; faults: SourceProblem[] } {
   const fail = (reason: string) => ({ certificates: [], faults: [{ check: 'pem' as const, reason }] });
   if (text.length > MAX_BYTES) return fail(`${fileLabel} is larger than ${MAX_BYTES} bytes`);
-  const blocks = [...text.matchAll(BLOCK)];
+  const blocks = [...text.matchAll(PEM_BLOCK)];
   if (blocks.length === 0) return fail(`${fileLabel} contains no PEM block`);
   // A truncated block does not match the pattern, so count the BEGIN lines to detect one.
   if ((text.match(/-----BEGIN /gu) ?? []).length !== blocks.length) return fail(`${fileLabel} is cut off`);
@@ -164,7 +172,7 @@ function parseKey(text: string, fileLabel: string): KeyObject | string {
     return `${fileLabel} must contain exactly one private key in PEM format`;
   if (/ENCRYPTED/u.test(text)) return `${fileLabel} is encrypted; store it without a passphrase`;
   try {
-    const key = createPrivateKey(writeBlocks(text));
+    const key = createPrivateKey(normalizePem(text));
     const isExplicit = key.export({ type: 'pkcs8', format: 'der' }).includes(EXPLICIT_CURVE);
     return isExplicit ? `${fileLabel} ${EXPLICIT_CURVE_PROBLEM}` : key;
   } catch {
@@ -173,12 +181,12 @@ function parseKey(text: string, fileLabel: string): KeyObject | string {
 }
 
 /** Checks that the text contains a key and nothing else, because it becomes a root-owned file on every node. */
-function checkExtraKey(text: string | undefined): Fault[] {
+function checkExtraKey(text: string | undefined): SourceProblem[] {
   if (text === undefined) return [];
   const fileLabel = 'the key of writeKey';
   const key = parseKey(text, fileLabel);
   if (typeof key === 'string') return [{ check: 'key', reason: key }];
-  if (text.replaceAll(BLOCK, '').trim() === '') return [];
+  if (text.replaceAll(PEM_BLOCK, '').trim() === '') return [];
   return [{ check: 'key', reason: `${fileLabel} contains data other than the key` }];
 }
 
@@ -189,8 +197,8 @@ function checkExtraKey(text: string | undefined): Fault[] {
 function checkChain(
   chain: readonly X509Certificate[],
   bundle: readonly X509Certificate[] | undefined,
-): Fault[] {
-  const toProblems = (reason: string): Fault[] => [{ check: 'chain', reason }];
+): SourceProblem[] {
+  const toProblems = (reason: string): SourceProblem[] => [{ check: 'chain', reason }];
   for (const [index, certificate] of chain.entries()) {
     if (index > 0 && !certificate.ca)
       return toProblems(
@@ -213,9 +221,12 @@ function checkChain(
 /**
  * Warns about an incomplete chain, which is rejected by clients that don't fetch intermediates, such as Go programs.
  */
-function checkChainComplete(chain: readonly X509Certificate[], unusedCa: string | undefined): Fault[] {
+function checkChainComplete(
+  chain: readonly X509Certificate[],
+  unusedCa: string | undefined,
+): SourceProblem[] {
   const last = chain.at(-1) as X509Certificate;
-  const issuers = lenientCertificates(unusedCa ?? '').filter(({ ca }) => ca);
+  const issuers = parseReadableCertificates(unusedCa ?? '').filter(({ ca }) => ca);
   const isComplete =
     isSelfSigned(last) ||
     (issuers.length === 0
@@ -227,8 +238,12 @@ function checkChainComplete(chain: readonly X509Certificate[], unusedCa: string 
   return [{ check: 'chain', reason }];
 }
 
-function checkDates(certificates: readonly X509Certificate[], fileLabel: string, nowMs: number): Fault[] {
-  return certificates.flatMap((certificate, index): Fault[] => {
+function checkDates(
+  certificates: readonly X509Certificate[],
+  fileLabel: string,
+  nowMs: number,
+): SourceProblem[] {
+  return certificates.flatMap((certificate, index): SourceProblem[] => {
     const label = `certificate ${index + 1} of ${fileLabel}`;
     if (Date.parse(certificate.validTo) <= nowMs)
       return [{ check: 'dates', reason: `${label} expired at ${certificate.validTo}` }];
@@ -249,16 +264,16 @@ function checkEncoding(
   certificates: readonly X509Certificate[],
   fileLabel: string,
   written = certificates,
-): Fault[] {
-  return certificates.flatMap((certificate, index): Fault[] => {
-    const problem = written.includes(certificate) ? whyGoRefuses(certificate.raw) : undefined;
+): SourceProblem[] {
+  return certificates.flatMap((certificate, index): SourceProblem[] => {
+    const problem = written.includes(certificate) ? findGoParseProblem(certificate.raw) : undefined;
     if (problem === undefined) return [];
     const reason = `certificate ${index + 1} of ${fileLabel} ${problem}, so Kubernetes and other Go programs cannot parse it: have it reissued`;
     return [{ check: 'encoding', reason }];
   });
 }
 
-function checkBundle(bundle: readonly X509Certificate[]): Fault[] {
+function checkBundle(bundle: readonly X509Certificate[]): SourceProblem[] {
   const nonCaIndex = bundle.findIndex((certificate) => !certificate.ca);
   if (nonCaIndex < 0) return [];
   return [{ check: 'ca-bundle', reason: `certificate ${nonCaIndex + 1} of the CA bundle is not a CA` }];
@@ -266,8 +281,8 @@ function checkBundle(bundle: readonly X509Certificate[]): Fault[] {
 
 /** Whether a PEM bundle holds one of a PEM chain's certificates, or the issuer of one. */
 export function isTrustedBy(crt: string, bundle: string): boolean {
-  const cas = lenientCertificates(bundle);
-  return lenientCertificates(crt).some((certificate) =>
+  const cas = parseReadableCertificates(bundle);
+  return parseReadableCertificates(crt).some((certificate) =>
     cas.some((ca) => ca.fingerprint256 === certificate.fingerprint256 || isIssuedBy(certificate, ca)),
   );
 }

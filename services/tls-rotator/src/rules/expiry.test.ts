@@ -1,28 +1,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
-import type { Source } from '../source.ts';
-import { nextConditions } from '../status.ts';
+import type { TlsSource } from '../source.ts';
+import { computeConditions } from '../status.ts';
 import { createTelemetry } from '../telemetry.ts';
-import { judge } from '../verdicts.ts';
-import { stagesOf } from './expiry.ts';
+import { computeStatus } from '../verdicts.ts';
+import { computeExpiryStages } from './expiry.ts';
 
 const DAY_MS = 86_400_000;
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toUTCString();
 
 /** Runs a pass over certificates, given as their lifetime and the time left in days, and returns what it would alert. */
 async function getAlertLevel(...certificates: [lifetime: number, left: number][]): Promise<string> {
-  const stages = stagesOf(
+  const stages = computeExpiryStages(
     certificates.map(([lifetimeDays, daysLeft]) => ({
       validFrom: inDays(daysLeft - lifetimeDays),
       validTo: inDays(daysLeft),
     })),
   );
   const notAfterMs = Date.now() + DAY_MS * Math.min(...certificates.map(([, daysLeft]) => daysLeft));
-  const source = { facts: { notAfterMs, stages, leafFingerprint: 'a', warnings: [] } } as unknown as Source;
-  const { fields, verdicts } = judge({}, { source: { ok: true, source } });
+  const source = {
+    facts: { notAfterMs, stages, leafFingerprint: 'a', warnings: [] },
+  } as unknown as TlsSource;
+  const { fields, verdicts } = computeStatus({}, { source: { ok: true, source } });
   const metrics = createMetrics('tls-rotator');
-  const status = { ...fields, conditions: nextConditions([], verdicts, 1, inDays(0)) };
+  const status = { ...fields, conditions: computeConditions([], verdicts, 1, inDays(0)) };
   createTelemetry(createLogger({ service: 'test', level: 'silent' }), metrics).statusIs({
     name: 'a',
     status,

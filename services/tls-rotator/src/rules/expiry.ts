@@ -1,13 +1,15 @@
-import { type ExpiryStages, HEALTH_CHECKS, nearsEndAt } from '@colonnade/contracts';
+import { computeExpiryThreshold, type ExpiryStages, HEALTH_CHECKS } from '@colonnade/contracts';
 
 const { leftMs, leftShare, urgentMs, urgentShare } = HEALTH_CHECKS.ingress_certificate.limits;
 
 /** Returns the earliest stages among the certificates, each measured against its own lifetime. */
-export function stagesOf(certificates: readonly { validFrom: string; validTo: string }[]): ExpiryStages {
-  const findEarliest = (limits: Parameters<typeof nearsEndAt>[2]) =>
+export function computeExpiryStages(
+  certificates: readonly { validFrom: string; validTo: string }[],
+): ExpiryStages {
+  const findEarliest = (limits: Parameters<typeof computeExpiryThreshold>[2]) =>
     Math.min(
       ...certificates.map(({ validFrom, validTo }) =>
-        nearsEndAt(Date.parse(validTo), Date.parse(validTo) - Date.parse(validFrom), limits),
+        computeExpiryThreshold(Date.parse(validTo), Date.parse(validTo) - Date.parse(validFrom), limits),
       ),
     );
   return {

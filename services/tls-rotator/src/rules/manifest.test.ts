@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
-import { listeningAddress, readPod, whyManifestIgnores, whyProcessIgnores } from './manifest.ts';
+import { checkManifestReadsFile, checkProcessReadsFile, getListeningAddress, parsePod } from './manifest.ts';
 
 const FILE = '/etc/kubernetes/pki/ingress-ca.crt';
 
-const checkManifest = (manifest: string, file: string) => whyManifestIgnores(file, readPod(manifest));
+const checkManifest = (manifest: string, file: string) => checkManifestReadsFile(file, parsePod(manifest));
 
 function buildManifest(
   flags: readonly string[],
@@ -54,8 +54,8 @@ test('does not block on a manifest that it cannot interpret', () => {
 });
 
 test("follows a process's last flag through the manifest's mounts", () => {
-  const pod = readPod(buildManifest([], '/pki', '/etc/kubernetes/pki'));
-  const checkArgs = (...args: string[]) => whyProcessIgnores(FILE, args, pod);
+  const pod = parsePod(buildManifest([], '/pki', '/etc/kubernetes/pki'));
+  const checkArgs = (...args: string[]) => checkProcessReadsFile(FILE, args, pod);
   assert.equal(checkArgs('--oidc-ca-file=/other', '--oidc_ca_file', '/pki/ingress-ca.crt'), undefined);
   assert.match(
     checkArgs(`--oidc-ca-file=${FILE}`, '--oidc-ca-file=/other') ?? '',
@@ -67,13 +67,13 @@ test("follows a process's last flag through the manifest's mounts", () => {
 
 test('reaches an API server at its bind address, or on loopback if it listens everywhere', () => {
   for (const address of ['192.0.2.7', '2001:db8::7', '::1'])
-    assert.equal(listeningAddress([`--bind-address=${address}`], 6443), address);
+    assert.equal(getListeningAddress([`--bind-address=${address}`], 6443), address);
   for (const args of [[], ['--bind-address=0.0.0.0'], ['--bind-address', '::'], ['--bind-address=$(IP)']])
-    assert.equal(listeningAddress(args, 6443), '127.0.0.1');
+    assert.equal(getListeningAddress(args, 6443), '127.0.0.1');
 });
 
 test('reaches a local proxy on loopback, if the port is not that of the API server', () => {
   const args = ['--bind-address=192.0.2.7', '--secure-port=6443'];
-  assert.equal(listeningAddress(args, 6443), '192.0.2.7');
-  assert.equal(listeningAddress(args, 8443), '127.0.0.1');
+  assert.equal(getListeningAddress(args, 6443), '192.0.2.7');
+  assert.equal(getListeningAddress(args, 8443), '127.0.0.1');
 });

@@ -28,7 +28,7 @@ type Container = z.infer<typeof zContainer>;
  * Reads a manifest as leniently as the kubelet, which allows repeated keys and uses only the first document.
  * @returns undefined if the text does not describe a pod
  */
-export function readPod(text: string): Pod | undefined {
+export function parsePod(text: string): Pod | undefined {
   const [document] = parseAllDocuments(text, { uniqueKeys: false, merge: true, logLevel: 'silent' });
   if (document === undefined || document.errors.length > 0) return undefined;
   try {
@@ -54,8 +54,8 @@ export function isSamePod(first: Pod | undefined, second: Pod | undefined): bool
  * Explains why restarting the API server would not make it read a file on the node.
  * @returns undefined if a flag names the file, or if the manifest cannot be interpreted
  */
-export function whyManifestIgnores(file: string, pod: Pod | undefined): string | undefined {
-  const argv = wordsOf(pod);
+export function checkManifestReadsFile(file: string, pod: Pod | undefined): string | undefined {
+  const argv = getCommandLine(pod);
   if (argv.length === 0 || refersToFile(argv, file, pod)) return undefined;
   return `its API server does not read ${file}: the manifest has ${describeFlag(argv)}. Correct the flag or ${getSettingName(argv)}`;
 }
@@ -65,7 +65,7 @@ export function whyManifestIgnores(file: string, pod: Pod | undefined): string |
  * @param argv its command line
  * @param pod the manifest, whose mounts say where the paths in the container lead
  */
-export function whyProcessIgnores(
+export function checkProcessReadsFile(
   file: string,
   argv: readonly string[],
   pod: Pod | undefined,
@@ -77,7 +77,7 @@ export function whyProcessIgnores(
 export const LOOPBACK = '127.0.0.1';
 
 /** Returns the address at which an API server with this command line can be reached on `port` from its own node. */
-export function listeningAddress(argv: readonly string[], port: number): string {
+export function getListeningAddress(argv: readonly string[], port: number): string {
   // Another port than the server's own belongs to a local proxy.
   if (Number(findFlagValue(argv, '--secure-port') ?? port) !== port) return LOOPBACK;
   const address = findFlagValue(argv, '--bind-address') ?? '';
@@ -85,7 +85,7 @@ export function listeningAddress(argv: readonly string[], port: number): string 
   return isIP(address) === 0 || /^[0.:]+$/u.test(address) ? LOOPBACK : address;
 }
 
-export function wordsOf(pod: Pod | undefined): string[] {
+export function getCommandLine(pod: Pod | undefined): string[] {
   return pod?.spec.containers.flatMap(({ command, args }) => [...command, ...args]) ?? [];
 }
 

@@ -25,10 +25,10 @@ export type NodeFacts = {
   armed: boolean;
   /** The node has neither systemd nor cron, so no restorer can be armed. */
   lacksTimer?: true;
-  journal: Journal | undefined;
+  journal: NodeJournal | undefined;
   journalAgeMs?: number | undefined;
   /** The journal of the most recently finished work. */
-  lastJournal?: Journal | undefined;
+  lastJournal?: NodeJournal | undefined;
 };
 
 export type NodeProcess = {
@@ -39,10 +39,10 @@ export type NodeProcess = {
   unread?: string | undefined;
 };
 
-export type Failure = { step: string; output: string };
+export type StepFailure = { step: string; output: string };
 
 /** The record kept on a node while work on it is unfinished, so that the next rotator can resume that work. */
-export type Journal = {
+export type NodeJournal = {
   version: 1;
   /** `back` means that the old CA is being restored. */
   phase: 'forward' | 'back';
@@ -59,7 +59,7 @@ export type Journal = {
   /** The path of the file being installed, in case the spec changes in the meantime. */
   file?: string;
   /** The failure that caused the rollback. */
-  failure?: Failure;
+  failure?: StepFailure;
   /** The attempt that failed. Releases up to 0.4.0 did not record it. */
   attempt?: string;
   /** The later attempt for which the rollback was started over. */
@@ -70,26 +70,26 @@ export type Journal = {
 
 export const NO_FILE = 'none';
 
-export function hashOnNode(facts: NodeFacts): string {
+export function getNodeCaHash(facts: NodeFacts): string {
   return facts.ca?.hash ?? NO_FILE;
 }
 
 /** Returns the time since the manifest, the file or the journal last changed. Timeouts count from then. */
-export function sinceChangeMs({ manifest, ca, journalAgeMs }: NodeFacts): number {
+export function getMsSinceChange({ manifest, ca, journalAgeMs }: NodeFacts): number {
   return Math.min(...[manifest.ageMs, ca?.ageMs, journalAgeMs].filter((ms) => ms !== undefined));
 }
 
 /**
  * @returns undefined if the string is not a valid journal, in which case the caller relies on the node's other facts
  */
-export function parseJournal(text: string): Journal | undefined {
+export function parseJournal(text: string): NodeJournal | undefined {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
   } catch {
     return undefined;
   }
-  const journal = parsed as Partial<Journal> | null;
+  const journal = parsed as Partial<NodeJournal> | null;
   if (typeof journal !== 'object' || journal === null || journal.version !== 1) return undefined;
   const { phase, target, previous, oldProcesses, parks, apply = 'restart', file = '' } = journal;
   if (phase !== 'forward' && phase !== 'back') return undefined;
@@ -97,5 +97,5 @@ export function parseJournal(text: string): Journal | undefined {
     return undefined;
   if ((apply !== 'restart' && apply !== 'reload') || typeof file !== 'string') return undefined;
   if (!Array.isArray(oldProcesses) || oldProcesses.some((id) => typeof id !== 'string')) return undefined;
-  return journal as Journal;
+  return journal as NodeJournal;
 }

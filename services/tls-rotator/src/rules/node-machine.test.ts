@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fc } from '../../../../test/support/property.ts';
-import { type Journal, NO_FILE, type NodeFacts, parseJournal } from './node-facts.ts';
-import { type Action, isUnfinished, type NodePlan, nextAction } from './node-machine.ts';
+import { NO_FILE, type NodeFacts, type NodeJournal, parseJournal } from './node-facts.ts';
+import { chooseNextAction, hasUnfinishedWork, type NodeAction, type NodePlan } from './node-machine.ts';
 
 const PLAN: NodePlan = {
   attempt: 'first',
@@ -33,7 +33,7 @@ class SimulatedNode {
   movedAtMs = 0;
   processes = [{ id: 'first', startedAtMs: 500_000, loaded: 'old', endsAtMs: Number.POSITIVE_INFINITY }];
   armedUntilMs = 0;
-  journal: Journal | undefined;
+  journal: NodeJournal | undefined;
   kept: string | undefined;
   effects = 0;
   restarts = 0;
@@ -88,13 +88,13 @@ class SimulatedNode {
     change();
   }
 
-  apply(action: Action): void {
+  apply(action: NodeAction): void {
     const effects = this.effectsOf(action);
     if (effects.length === 0) this.tick(1000);
     for (const effect of effects) this.effect(effect);
   }
 
-  private effectsOf(action: Action): (() => void)[] {
+  private effectsOf(action: NodeAction): (() => void)[] {
     switch (action.do) {
       case 'begin':
         return [() => this.keep(), () => this.note(action.journal)];
@@ -121,7 +121,7 @@ class SimulatedNode {
     if (this.journal === undefined) this.kept = this.ca?.hash;
   }
 
-  private note(journal: Journal | undefined): void {
+  private note(journal: NodeJournal | undefined): void {
     this.journal = journal;
   }
 
@@ -150,9 +150,9 @@ class SimulatedNode {
   }
 }
 
-function run(node: SimulatedNode, plan = PLAN, trace: string[] = []): Action {
+function run(node: SimulatedNode, plan = PLAN, trace: string[] = []): NodeAction {
   for (let step = 0; step < 5000; step += 1) {
-    const action = nextAction(node.facts(), plan, { ready: node.ready(), gate: undefined });
+    const action = chooseNextAction(node.facts(), plan, { ready: node.ready(), gate: undefined });
     if (action.do !== 'wait' && trace.at(-1) !== action.do) trace.push(action.do);
     if (action.do === 'nothing' || action.do === 'fail') return action;
     node.apply(action);
@@ -179,7 +179,7 @@ describe('a node', () => {
     for (let killAfter = 0; killAfter < uninterrupted.effects; killAfter += 1) {
       const node = new SimulatedNode(HEALTHY, killAfter);
       assert.throws(() => run(node), /killed/u);
-      if (killAfter > 1) assert.ok(isUnfinished(node.facts()), `${killAfter}`);
+      if (killAfter > 1) assert.ok(hasUnfinishedWork(node.facts()), `${killAfter}`);
       const next = Object.assign(new SimulatedNode(HEALTHY), node, { killAfter: Number.POSITIVE_INFINITY });
       assert.deepEqual(run(next), { do: 'nothing' }, `killed after ${killAfter}`);
       assert.equal(next.processes[0]?.loaded, 'new', `killed after ${killAfter}`);
@@ -226,7 +226,7 @@ describe('a node', () => {
 
   test('is left to an operator if it does not start with the old CA either', () => {
     const node = new SimulatedNode({ ...HEALTHY, breaksWith: 'new' });
-    const start = nextAction(node.facts(), PLAN, { ready: true, gate: undefined });
+    const start = chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined });
     node.apply(start);
     const broken: NodeFacts = {
       ...node.facts(),
@@ -234,14 +234,14 @@ describe('a node', () => {
       ca: { hash: 'old', ageMs: 500_000 },
       manifest: { where: 'in-place', ageMs: 500_000 },
       journal: {
-        ...(node.journal as Journal),
+        ...(node.journal as NodeJournal),
         phase: 'back',
         attempt: PLAN.attempt,
         annotated: true,
         failure: { step: 'start', output: 'no kube-apiserver is running' },
       },
     };
-    const action = nextAction(broken, PLAN, { ready: false, gate: undefined });
+    const action = chooseNextAction(broken, PLAN, { ready: false, gate: undefined });
     assert.equal(action.do, 'fail');
     assert.match(JSON.stringify(action), /even with the old CA; before that: start/u);
   });
@@ -257,7 +257,7 @@ describe('a node', () => {
 
   test('is left alone if its API server does not read the file', () => {
     const facts = { ...new SimulatedNode(HEALTHY).facts(), unread: 'it reads another one' };
-    assert.deepEqual(nextAction(facts, PLAN, { ready: true, gate: undefined }), {
+    assert.deepEqual(chooseNextAction(facts, PLAN, { ready: true, gate: undefined }), {
       do: 'fail',
       step: 'look',
       reason: 'it reads another one. The CA on the node was not changed',
@@ -267,12 +267,12 @@ describe('a node', () => {
   test('is left alone while its own or another API server is down', () => {
     const node = new SimulatedNode(HEALTHY);
     const gate = 'waiting for the API server of b';
-    assert.deepEqual(nextAction(node.facts(), PLAN, { ready: true, gate }), {
+    assert.deepEqual(chooseNextAction(node.facts(), PLAN, { ready: true, gate }), {
       do: 'wait',
       phase: 'Waiting',
       reason: gate,
     });
-    assert.equal(nextAction(node.facts(), PLAN, { ready: false, gate: undefined }).do, 'wait');
+    assert.equal(chooseNextAction(node.facts(), PLAN, { ready: false, gate: undefined }).do, 'wait');
     node.apply({
       do: 'begin',
       journal: {
@@ -286,7 +286,7 @@ describe('a node', () => {
     });
     node.apply({ do: 'write', which: 'target' });
     assert.equal(
-      nextAction(node.facts(), PLAN, { ready: true, gate }).do,
+      chooseNextAction(node.facts(), PLAN, { ready: true, gate }).do,
       'wait',
       'a restart asks the gate again',
     );
@@ -294,7 +294,7 @@ describe('a node', () => {
 
   test('keeps its manifest parked for the minimum wait, even if the API server exits immediately', () => {
     const node = new SimulatedNode({ ...HEALTHY, stopMs: 0 });
-    const next = () => nextAction(node.facts(), PLAN, { ready: true, gate: undefined });
+    const next = () => chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined });
     while (node.where !== 'parked') node.apply(next());
     node.tick(PLAN.minWaitMs - 1 - node.facts().manifest.ageMs);
     assert.partialDeepStrictEqual(next(), {
@@ -308,10 +308,12 @@ describe('a node', () => {
   test('is finished once its manifest is parked, even if another API server is down', () => {
     const node = new SimulatedNode(HEALTHY);
     for (const _ of [1, 2, 3, 4])
-      node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
+      node.apply(chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     assert.equal(node.where, 'parked');
     node.tick(40_000);
-    assert.deepEqual(nextAction(node.facts(), PLAN, { ready: false, gate: 'b is down' }), { do: 'unpark' });
+    assert.deepEqual(chooseNextAction(node.facts(), PLAN, { ready: false, gate: 'b is down' }), {
+      do: 'unpark',
+    });
   });
 
   test('is only restarted if it has the file but runs an older process', () => {
@@ -324,16 +326,22 @@ describe('a node', () => {
 
   test('is restarted even after clock jumps, because processes are also tracked by ID', () => {
     const node = new SimulatedNode(HEALTHY);
-    for (const _ of [1, 2]) node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
+    for (const _ of [1, 2])
+      node.apply(chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     const facts = node.facts();
     const aged = { ...facts, ca: { hash: 'new', ageMs: 10_000_000_000 } };
-    assert.equal(nextAction(aged, PLAN, { ready: true, gate: undefined }).do, 'arm');
+    assert.equal(chooseNextAction(aged, PLAN, { ready: true, gate: undefined }).do, 'arm');
   });
 
   test('picks up a source that changes midway, and still rolls back to the original file', () => {
     const node = new SimulatedNode(HEALTHY);
-    for (const _ of [1, 2]) node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
-    const action = nextAction(node.facts(), { ...PLAN, target: 'newer' }, { ready: true, gate: undefined });
+    for (const _ of [1, 2])
+      node.apply(chooseNextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
+    const action = chooseNextAction(
+      node.facts(),
+      { ...PLAN, target: 'newer' },
+      { ready: true, gate: undefined },
+    );
     assert.equal(action.do, 'begin');
     assert.equal(action.do === 'begin' && action.journal.previous, 'old');
     assert.equal(action.do === 'begin' && action.journal.target, 'newer');
@@ -342,14 +350,14 @@ describe('a node', () => {
   test('keeps a manifest that someone else put in place', () => {
     const node = new SimulatedNode(HEALTHY);
     const facts: NodeFacts = { ...node.facts(), manifest: { where: 'both', ageMs: 0 } };
-    assert.equal(nextAction(facts, PLAN, { ready: true, gate: undefined }).do, 'discard-parked');
+    assert.equal(chooseNextAction(facts, PLAN, { ready: true, gate: undefined }).do, 'discard-parked');
     const missing: NodeFacts = { ...node.facts(), manifest: { where: 'missing', ageMs: 0 } };
-    assert.equal(nextAction(missing, PLAN, { ready: true, gate: undefined }).do, 'fail');
+    assert.equal(chooseNextAction(missing, PLAN, { ready: true, gate: undefined }).do, 'fail');
   });
 });
 
 test('ignores an invalid journal', () => {
-  const validJournal: Journal = {
+  const validJournal: NodeJournal = {
     version: 1,
     phase: 'back',
     target: 'a',

@@ -1,20 +1,20 @@
 import {
-  type Failure,
-  hashOnNode,
-  type Journal,
+  getMsSinceChange,
+  getNodeCaHash,
   NO_FILE,
   type NodeFacts,
+  type NodeJournal,
   type NodeProcess,
-  sinceChangeMs,
+  type StepFailure,
 } from './node-facts.ts';
 import {
-  describeRivals,
-  NO_MANIFEST,
-  NO_PROOF,
-  NO_TIMER,
-  rollbackFailed,
-  rolledBack,
-  withState,
+  appendNodeState,
+  describeDuplicateManifests,
+  describeFailedRollback,
+  describeRolledBack,
+  NO_CONFIG_HASH_MESSAGE,
+  NO_MANIFEST_MESSAGE,
+  NO_TIMER_MESSAGE,
 } from './node-messages.ts';
 
 /** A node's desired state, and the timeouts for reaching it. */
@@ -67,25 +67,25 @@ export type NodeContext = {
 };
 
 /** The next step to take. The node is inspected again after each one. */
-export type Action =
+export type NodeAction =
   | { do: 'nothing' }
   /** Writes the journal and backs up the current file before anything changes. */
-  | { do: 'begin'; journal: Journal }
+  | { do: 'begin'; journal: NodeJournal }
   | { do: 'write'; which: 'target' | 'previous' }
   | { do: 'write-key' }
   | { do: 'arm' }
   /** Resets the restorer's deadline, writes the journal, and then moves the manifest away. */
-  | { do: 'park'; journal: Journal }
+  | { do: 'park'; journal: NodeJournal }
   | { do: 'unpark' }
   | { do: 'discard-parked' }
   /** Saves the API server's log and writes the journal. */
-  | { do: 'roll-back'; journal: Journal }
+  | { do: 'roll-back'; journal: NodeJournal }
   /** Writes the journal of a rollback that starts over. */
-  | { do: 'resume'; journal: Journal }
+  | { do: 'resume'; journal: NodeJournal }
   /** Changes an annotation in the manifest, so that the kubelet sees a new pod and forgets its back-off. */
-  | { do: 'annotate'; journal: Journal }
+  | { do: 'annotate'; journal: NodeJournal }
   /** Removes the restorer and retires the journal. `failure` is set if the rollout has to stop. */
-  | { do: 'finish'; failure?: Failure }
+  | { do: 'finish'; failure?: StepFailure }
   | { do: 'wait'; phase: WaitPhase; reason: string }
   | { do: 'fail'; step: string; reason: string; isRolledBack?: true };
 export type WaitPhase = 'Waiting' | 'Stopping' | 'Starting' | 'Reloading';
@@ -98,10 +98,11 @@ const MAX_BACK_OFF_MS = 300_000;
  * Chooses a node's next step based only on its observed state. If the rotator is killed between two steps, the next
  * inspection shows everything needed to resume.
  */
-export function nextAction(facts: NodeFacts, plan: NodePlan, context: NodeContext): Action {
+export function chooseNextAction(facts: NodeFacts, plan: NodePlan, context: NodeContext): NodeAction {
   const { journal, manifest } = facts;
   if (manifest.where === 'both') return { do: 'discard-parked' };
-  if (manifest.where === 'missing') return failWithState(facts, journal ? 'unpark' : 'look', NO_MANIFEST);
+  if (manifest.where === 'missing')
+    return failWithState(facts, journal ? 'unpark' : 'look', NO_MANIFEST_MESSAGE);
   if (journal === undefined) return chooseWithoutJournal(facts, plan, context);
   if (manifest.where === 'parked') return chooseWhileParked(facts, journal, plan);
   return journal.phase === 'forward'
@@ -109,43 +110,43 @@ export function nextAction(facts: NodeFacts, plan: NodePlan, context: NodeContex
     : chooseRollbackAction(facts, journal, plan, context);
 }
 
-function failWithState(facts: NodeFacts, step: string, problem: string): Action {
-  return { do: 'fail', step, reason: withState(problem, facts) };
+function failWithState(facts: NodeFacts, step: string, problem: string): NodeAction {
+  return { do: 'fail', step, reason: appendNodeState(problem, facts) };
 }
 
-function toFailAction({ step, output }: Failure): Extract<Action, { do: 'fail' }> {
+function toFailAction({ step, output }: StepFailure): Extract<NodeAction, { do: 'fail' }> {
   return { do: 'fail', step, reason: output };
 }
 
-function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: NodeContext): Action {
+function chooseWithoutJournal(facts: NodeFacts, plan: NodePlan, context: NodeContext): NodeAction {
   const { manifest, ca, lastJournal } = facts;
   if (manifest.where === 'parked') return { do: 'unpark' };
   const apply = chooseApplyMode(plan, context);
-  const downReason = whyDown(facts, context, apply);
+  const downReason = findDownReason(facts, context, apply);
   if (downReason !== undefined)
     return { do: 'wait', phase: 'Waiting', reason: `${downReason}, so work on this node cannot start` };
-  if (apply === undefined) return failWithState(facts, 'reload', NO_PROOF);
+  if (apply === undefined) return failWithState(facts, 'reload', NO_CONFIG_HASH_MESSAGE);
   const isRead = apply === 'reload' ? context.loaded === plan.target : listOldProcesses(facts).length === 0;
   if (ca?.hash === plan.target && isRead && findUnreadReason(facts) === undefined)
     return isKeyCurrent(facts, plan) ? { do: 'nothing' } : { do: 'write-key' };
   // The status may have missed the failure while the API server was down, and trying again would repeat the outage.
   if (lastJournal?.attempt === plan.attempt)
-    return { ...toFailAction(rolledBack(facts, lastJournal)), isRolledBack: true };
+    return { ...toFailAction(describeRolledBack(facts, lastJournal)), isRolledBack: true };
   const problem = findSetupProblem(facts, apply);
   if (problem !== undefined) return failWithState(facts, 'look', problem);
   const gate = apply === 'reload' ? context.gateReload : context.gate;
   if (gate !== undefined) return { do: 'wait', phase: 'Waiting', reason: gate };
-  return { do: 'begin', journal: createJournal(facts, plan, { previous: hashOnNode(facts), apply }) };
+  return { do: 'begin', journal: createJournal(facts, plan, { previous: getNodeCaHash(facts), apply }) };
 }
 
 /**
  * Explains why a node has no API server to work with. A reload is proven by the server's own report, but a restart
  * needs a process to inspect.
  */
-export function whyDown(
+export function findDownReason(
   { processes }: Pick<NodeFacts, 'processes'>,
   { ready, probeError }: Pick<NodeContext, 'ready' | 'probeError'>,
-  apply: Journal['apply'],
+  apply: NodeJournal['apply'],
 ): string | undefined {
   if (!ready) return `its API server is not ready${parenthesize(probeError)}`;
   return apply === 'restart' && processes.length === 0 ? 'it has no process named kube-apiserver' : undefined;
@@ -156,10 +157,10 @@ function parenthesize(text: string | undefined): string {
 }
 
 /** Explains why writing the file would not reliably change the CAs that the API server trusts. */
-function findSetupProblem(facts: NodeFacts, apply: Journal['apply']): string | undefined {
-  const duplicatesProblem = describeRivals(facts);
+function findSetupProblem(facts: NodeFacts, apply: NodeJournal['apply']): string | undefined {
+  const duplicatesProblem = describeDuplicateManifests(facts);
   if (apply === 'reload') return duplicatesProblem ?? findUnreadReason(facts);
-  return duplicatesProblem ?? facts.unread ?? (facts.lacksTimer ? NO_TIMER : undefined);
+  return duplicatesProblem ?? facts.unread ?? (facts.lacksTimer ? NO_TIMER_MESSAGE : undefined);
 }
 
 /** One process that reads the file is enough, because a node may also host the API servers of other clusters. */
@@ -171,7 +172,7 @@ function findUnreadReason({ processes }: NodeFacts): string | undefined {
  * Chooses between a restart and a reload. The choice is made once, while the API server is ready, and saved in the
  * journal.
  */
-function chooseApplyMode({ reload }: NodePlan, { loaded }: NodeContext): Journal['apply'] {
+function chooseApplyMode({ reload }: NodePlan, { loaded }: NodeContext): NodeJournal['apply'] {
   if (reload === undefined) return 'restart';
   if (loaded !== undefined) return 'reload';
   return reload.otherwiseRestart ? 'restart' : undefined;
@@ -180,10 +181,10 @@ function chooseApplyMode({ reload }: NodePlan, { loaded }: NodeContext): Journal
 function createJournal(
   facts: NodeFacts,
   { target, file }: NodePlan,
-  { previous, apply = 'restart' }: Pick<Journal, 'previous' | 'apply'>,
-): Journal {
+  { previous, apply = 'restart' }: Pick<NodeJournal, 'previous' | 'apply'>,
+): NodeJournal {
   const oldProcesses = facts.processes.map(({ id }) => id);
-  const base: Journal = { version: 1, phase: 'forward', target, previous, oldProcesses, parks: 0, apply };
+  const base: NodeJournal = { version: 1, phase: 'forward', target, previous, oldProcesses, parks: 0, apply };
   return file === undefined ? base : { ...base, file };
 }
 
@@ -191,7 +192,7 @@ function createJournal(
  * Chooses the next step while the manifest is parked. The API server is down, so the work must continue no matter what
  * else has changed.
  */
-function chooseWhileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action {
+function chooseWhileParked(facts: NodeFacts, journal: NodeJournal, plan: NodePlan): NodeAction {
   const write = chooseWriteAction(facts, journal);
   if (write !== undefined) return write;
   const { ageMs } = facts.manifest;
@@ -209,17 +210,17 @@ function chooseWhileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): 
 
 function chooseForwardAction(
   facts: NodeFacts,
-  journal: Journal,
+  journal: NodeJournal,
   plan: NodePlan,
   context: NodeContext,
-): Action {
+): NodeAction {
   // The source has changed since work started. A rollback should still restore the original file.
   if (journal.target !== plan.target) return { do: 'begin', journal: createJournal(facts, plan, journal) };
   const write = chooseWriteAction(facts, journal);
   if (write !== undefined) return write;
   if (!isKeyCurrent(facts, plan)) return { do: 'write-key' };
   const needsRestart = journal.apply !== 'reload' && hasOldProcess(facts, journal);
-  const problem = describeRivals(facts) ?? (needsRestart ? undefined : findUnreadReason(facts));
+  const problem = describeDuplicateManifests(facts) ?? (needsRestart ? undefined : findUnreadReason(facts));
   const failure = context.ready && problem !== undefined ? { step: 'look', output: problem } : undefined;
   const outcome = failure ?? chooseApplyAction(facts, journal, plan, context);
   if ('do' in outcome) return outcome;
@@ -237,10 +238,10 @@ function chooseForwardAction(
 /** Restores the old CA. If the API server fails with that too, an operator has to step in. */
 function chooseRollbackAction(
   facts: NodeFacts,
-  journal: Journal,
+  journal: NodeJournal,
   plan: NodePlan,
   context: NodeContext,
-): Action {
+): NodeAction {
   if ((journal.resumed ?? journal.attempt) !== plan.attempt)
     return { do: 'resume', journal: buildResumedJournal(journal, plan) };
   const write = chooseWriteAction(facts, journal);
@@ -248,16 +249,16 @@ function chooseRollbackAction(
   const outcome = isFileRestoreEnough(facts, journal, plan, context)
     ? FINISH
     : chooseApplyAction(facts, journal, plan, context);
-  if (!('do' in outcome)) return toFailAction(rollbackFailed(facts, journal, outcome));
+  if (!('do' in outcome)) return toFailAction(describeFailedRollback(facts, journal, outcome));
   // A failure that someone has already answered with a retry must not stop the rollout again.
   const shouldStop = plan.attempt === journal.attempt || plan.attempt === plan.stoppedAttempt;
   return outcome.do === 'finish' && shouldStop
-    ? { do: 'finish', failure: rolledBack(facts, journal) }
+    ? { do: 'finish', failure: describeRolledBack(facts, journal) }
     : outcome;
 }
 
 /** Gives a rollback all of its tries again. Writing the journal also restarts its timeouts. */
-function buildResumedJournal(journal: Journal, plan: NodePlan): Journal {
+function buildResumedJournal(journal: NodeJournal, plan: NodePlan): NodeJournal {
   const { annotated: _, ...rest } = journal;
   return {
     ...rest,
@@ -273,7 +274,7 @@ function buildResumedJournal(journal: Journal, plan: NodePlan): Journal {
  */
 function isFileRestoreEnough(
   facts: NodeFacts,
-  journal: Journal,
+  journal: NodeJournal,
   plan: NodePlan,
   { ready }: NodeContext,
 ): boolean {
@@ -283,15 +284,15 @@ function isFileRestoreEnough(
   return journal.failure?.step !== 'start' && journal.annotated === undefined;
 }
 
-const FINISH: Action = { do: 'finish' };
+const FINISH: NodeAction = { do: 'finish' };
 
 /** Chooses the next step toward an API server that runs with the node's file, or says why that has failed. */
 function chooseApplyAction(
   facts: NodeFacts,
-  journal: Journal,
+  journal: NodeJournal,
   plan: NodePlan,
   context: NodeContext,
-): Action | Failure {
+): NodeAction | StepFailure {
   if (journal.apply === 'reload') return chooseReloadAction(facts, journal, plan, context);
   if (hasOldProcess(facts, journal)) return chooseRestartAction(facts, journal, context);
   const isRunning = facts.processes.length > 0;
@@ -300,13 +301,13 @@ function chooseApplyAction(
   // After a rollback there is nothing else to try, so the old CA gets the whole timeout.
   if (journal.phase === 'forward' && context.isCrashLoop)
     return { step: 'start', output: 'the API server keeps crashing' };
-  if (sinceChangeMs(facts) < plan.readyTimeoutMs + (journal.annotated === false ? MAX_BACK_OFF_MS : 0))
+  if (getMsSinceChange(facts) < plan.readyTimeoutMs + (journal.annotated === false ? MAX_BACK_OFF_MS : 0))
     return { do: 'wait', phase: 'Starting', reason: 'the API server is not ready yet' };
   const notReady = `it runs but is not ready${parenthesize(context.probeError)}`;
   return { step: 'start', output: isRunning ? notReady : 'no kube-apiserver is running' };
 }
 
-function needsAnnotation({ phase, annotated }: Journal): boolean {
+function needsAnnotation({ phase, annotated }: NodeJournal): boolean {
   return phase === 'back' && annotated === undefined;
 }
 
@@ -316,10 +317,10 @@ function needsAnnotation({ phase, annotated }: Journal): boolean {
  */
 function chooseReloadAction(
   facts: NodeFacts,
-  journal: Journal,
+  journal: NodeJournal,
   plan: NodePlan,
   context: NodeContext,
-): Action | Failure {
+): NodeAction | StepFailure {
   const expectedHash = journal.phase === 'forward' ? journal.target : journal.previous;
   if (context.ready && context.loaded === expectedHash) return FINISH;
   if (!isReloadOverdue(facts, plan))
@@ -328,18 +329,22 @@ function chooseReloadAction(
     context.loaded === undefined
       ? 'its API server does not report which configuration it uses'
       : 'its API server is still using a different file. Either it rejected this one, or it cannot see the change (a file that is mounted on its own is never updated)';
-  return { step: 'reload', output: whyDown(facts, context, 'reload') ?? output };
+  return { step: 'reload', output: findDownReason(facts, context, 'reload') ?? output };
 }
 
 function isReloadOverdue(facts: NodeFacts, { reload }: NodePlan): boolean {
-  return sinceChangeMs(facts) >= (reload?.timeoutMs ?? RELOAD_TIMEOUT_MS);
+  return getMsSinceChange(facts) >= (reload?.timeoutMs ?? RELOAD_TIMEOUT_MS);
 }
 
 /** The timeout for a reload in progress if the spec has since switched to restarts. */
 const RELOAD_TIMEOUT_MS = 180_000;
 
 /** The running process has not read the file, so restart it as soon as the other API servers can cover for it. */
-function chooseRestartAction(facts: NodeFacts, journal: Journal, context: NodeContext): Action | Failure {
+function chooseRestartAction(
+  facts: NodeFacts,
+  journal: NodeJournal,
+  context: NodeContext,
+): NodeAction | StepFailure {
   if (journal.parks >= MAX_PARKS) return { step: 'stop', output: 'the old API server did not exit' };
   // During a rollback the node is already broken, so taking it down harms no client.
   if (context.gate !== undefined && (journal.phase === 'forward' || context.ready))
@@ -349,8 +354,11 @@ function chooseRestartAction(facts: NodeFacts, journal: Journal, context: NodeCo
   return { do: 'park', journal: { ...journal, parks: journal.parks + 1 } };
 }
 
-function chooseWriteAction(facts: NodeFacts, { phase, target, previous }: Journal): Action | undefined {
-  const currentHash = hashOnNode(facts);
+function chooseWriteAction(
+  facts: NodeFacts,
+  { phase, target, previous }: NodeJournal,
+): NodeAction | undefined {
+  const currentHash = getNodeCaHash(facts);
   if (phase === 'forward') return currentHash === target ? undefined : { do: 'write', which: 'target' };
   // Any other content is an operator's repair, which may be all that lets the API server start.
   const isOurs = currentHash === target || currentHash === NO_FILE;
@@ -371,13 +379,13 @@ function listOldProcesses(facts: NodeFacts): readonly NodeProcess[] {
  * Whether an old API server process is still running. It checks process IDs as well as ages, because IDs are unaffected
  * by clock changes.
  */
-function hasOldProcess(facts: NodeFacts, journal: Journal): boolean {
+function hasOldProcess(facts: NodeFacts, journal: NodeJournal): boolean {
   return (
     listOldProcesses(facts).length > 0 || facts.processes.some(({ id }) => journal.oldProcesses.includes(id))
   );
 }
 
 /** Whether the node has work in progress, which must be finished before any other node is started. */
-export function isUnfinished(facts: NodeFacts): boolean {
+export function hasUnfinishedWork(facts: NodeFacts): boolean {
   return facts.journal !== undefined || facts.manifest.where === 'parked' || facts.manifest.where === 'both';
 }

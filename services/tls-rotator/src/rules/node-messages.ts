@@ -1,17 +1,17 @@
 // The lasting messages of a stopped rollout. Each says what failed, which CA the node has, and where to look.
-import { type Failure, hashOnNode, type Journal, type NodeFacts } from './node-facts.ts';
+import { getNodeCaHash, type NodeFacts, type NodeJournal, type StepFailure } from './node-facts.ts';
 
-export const NO_TIMER =
+export const NO_TIMER_MESSAGE =
   'it has neither systemd nor cron, so nothing would restore the manifest after a reboot. Install cron';
-export const NO_PROOF =
+export const NO_CONFIG_HASH_MESSAGE =
   'its API server does not report the hash of its authentication configuration. Either it is older than Kubernetes 1.34, it runs without --authentication-config, or tls-rotator is not allowed to read /metrics. Set reload.restartWithoutMetric to restart it instead';
-export const NO_MANIFEST =
+export const NO_MANIFEST_MESSAGE =
   'the manifest of kube-apiserver is neither in its folder nor parked. Put it back, or correct restart.manifestPath';
 
 const CONTAINER_LOGS = '/var/log/pods/*/kube-apiserver';
 
 /** @returns undefined if no other file defines the API server's pod */
-export function describeRivals({ rivals = [] }: NodeFacts): string | undefined {
+export function describeDuplicateManifests({ rivals = [] }: NodeFacts): string | undefined {
   if (rivals.length === 0) return undefined;
   const overflow = rivals.length > 3 ? ` and ${rivals.length - 3} more` : '';
   const [verb, pronoun] = rivals.length === 1 ? ['defines', 'it'] : ['define', 'them'];
@@ -19,7 +19,7 @@ export function describeRivals({ rivals = [] }: NodeFacts): string | undefined {
 }
 
 /** Adds the state that the node was left in to the description of a problem. */
-export function withState(problem: string, facts: NodeFacts): string {
+export function appendNodeState(problem: string, facts: NodeFacts): string {
   const { journal, manifest } = facts;
   const parked = 'The manifest is still parked in colonnade-tls, next to its own folder';
   const ca = journal === undefined ? 'The CA on the node was not changed' : describeCa(facts, journal);
@@ -27,7 +27,7 @@ export function withState(problem: string, facts: NodeFacts): string {
 }
 
 /** Describes a rollback in progress. While the only API server is down, this reaches nothing but the log. */
-export function rollingBack({ step, output }: Failure): string {
+export function describeRollingBack({ step, output }: StepFailure): string {
   const advice = `If the API server stays down, see its log in ${CONTAINER_LOGS} on the node`;
   return joinSentences(
     `${step}: ${output}`,
@@ -37,14 +37,18 @@ export function rollingBack({ step, output }: Failure): string {
 }
 
 /** Describes a rollback that ended with a ready API server. */
-export function rolledBack(facts: NodeFacts, journal: Journal): Failure {
+export function describeRolledBack(facts: NodeFacts, journal: NodeJournal): StepFailure {
   const { step, output } = journal.failure ?? { step: 'start', output: 'the rotation failed' };
   const state = `${describeCa(facts, journal)}, and the API server is ready`;
   return { step, output: joinSentences(output, state, getDebugHint(step, facts.savedLog)) };
 }
 
 /** Describes a rollback that did not bring the API server back. */
-export function rollbackFailed(facts: NodeFacts, journal: Journal, { step, output }: Failure): Failure {
+export function describeFailedRollback(
+  facts: NodeFacts,
+  journal: NodeJournal,
+  { step, output }: StepFailure,
+): StepFailure {
   const originalFailure = journal.failure;
   const history =
     originalFailure === undefined ? '' : `; before that: ${originalFailure.step}: ${originalFailure.output}`;
@@ -54,8 +58,8 @@ export function rollbackFailed(facts: NodeFacts, journal: Journal, { step, outpu
   return { step, output: joinSentences(problem, describeCa(facts, journal), getDebugHint(step, logs)) };
 }
 
-function describeCa(facts: NodeFacts, { phase, previous, target }: Journal): string {
-  const currentHash = hashOnNode(facts);
+function describeCa(facts: NodeFacts, { phase, previous, target }: NodeJournal): string {
+  const currentHash = getNodeCaHash(facts);
   if (currentHash === previous)
     return phase === 'back' ? 'The old CA was restored' : 'The old CA is in place';
   return currentHash === target

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { generatedCases } from '../../../../test/support/generated-cases.ts';
+import { getCaseCount } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
-import { FAULTS, KUBEADM, ModelNode } from '../../test/model-node.ts';
+import { KUBEADM_TIMINGS, ModelNode, NODE_FAULTS } from '../../test/model-node.ts';
 import { addStarts, isCrashLoop, NO_STARTS } from './crash-loop.ts';
-import type { Journal } from './node-facts.ts';
-import { type NodePlan, nextAction } from './node-machine.ts';
+import type { NodeJournal } from './node-facts.ts';
+import { chooseNextAction, type NodePlan } from './node-machine.ts';
 
 const PLAN: NodePlan = {
   attempt: 'first',
@@ -33,7 +33,10 @@ function roll(node: ModelNode, plan: NodePlan, onStep = (_step: number) => false
     if (onStep(step)) starts = NO_STARTS;
     const facts = node.facts();
     starts = addStarts(starts, facts);
-    const action = nextAction(facts, plan, { ...node.probe(), isCrashLoop: isCrashLoop(starts, facts) });
+    const action = chooseNextAction(facts, plan, {
+      ...node.probe(),
+      isCrashLoop: isCrashLoop(starts, facts),
+    });
     if (action.do === 'nothing') return 'done';
     if (action.do === 'fail') return assertStopMessage(`${action.step}: ${action.reason}`, node);
     const failure = action.do === 'finish' ? action.failure : undefined;
@@ -58,7 +61,7 @@ function assertStopMessage(message: string, node: ModelNode): string {
 test('whatever stops a rollout, the message is true, and one retry completes it once the cause is fixed', () => {
   const stepIndex = fc.integer({ min: 0, max: 60 });
   const cases = fc.record({
-    faults: fc.array(fc.tuple(stepIndex, fc.constantFrom(...FAULTS)), { maxLength: 3 }),
+    faults: fc.array(fc.tuple(stepIndex, fc.constantFrom(...NODE_FAULTS)), { maxLength: 3 }),
     kills: fc.array(fc.tuple(stepIndex, fc.constantFrom(0, 30_000, 400_000)), { maxLength: 3 }),
     reloads: fc.boolean(),
     canAnnotate: fc.boolean(),
@@ -67,7 +70,7 @@ test('whatever stops a rollout, the message is true, and one retry completes it 
     retryAfterMs: fc.constantFrom(0, 600_000),
   });
   const property = fc.property(cases, ({ faults, kills, reloads, canAnnotate, retryAfterMs, ...times }) => {
-    const node = Object.assign(new ModelNode({ ...KUBEADM, ...times }), { reloads, canAnnotate });
+    const node = Object.assign(new ModelNode({ ...KUBEADM_TIMINGS, ...times }), { reloads, canAnnotate });
     const plan = reloads ? RELOAD : PLAN;
     const outcome = roll(node, plan, (step) => {
       for (const [atStep, fault] of faults) if (atStep === step) node.faults.add(fault);
@@ -88,7 +91,7 @@ test('whatever stops a rollout, the message is true, and one retry completes it 
     }
     assert.deepEqual([node.process?.loaded, node.ca.hash, node.isReady()], ['new', 'new', true]);
   });
-  fc.assert(property, { numRuns: generatedCases(6000) });
+  fc.assert(property, { numRuns: getCaseCount(6000) });
 });
 
 test('a CA that crashes the API server costs at most two minutes on the simulated clock, each time', () => {
@@ -109,8 +112,11 @@ test('a failed attempt is not repeated, even if the status never recorded it', (
 });
 
 test('a slow start is not a crash loop, even after two crashes', () => {
-  assert.equal(roll(new ModelNode({ ...KUBEADM, noticeMs: 120_000, readyMs: 170_000 }), PLAN), 'done');
-  const node = new ModelNode({ ...KUBEADM, crashMs: 20_000, readyMs: 200_000 });
+  assert.equal(
+    roll(new ModelNode({ ...KUBEADM_TIMINGS, noticeMs: 120_000, readyMs: 170_000 }), PLAN),
+    'done',
+  );
+  const node = new ModelNode({ ...KUBEADM_TIMINGS, crashMs: 20_000, readyMs: 200_000 });
   node.faults.add('every start crashes');
   const recover = () => node.process?.id === 'start 2' && node.faults.delete('every start crashes') && false;
   assert.equal(roll(node, PLAN, recover), 'done');
@@ -129,10 +135,10 @@ test('a node is not done while its process reads another file, whatever the mani
     node.ca.hash = 'new';
     const facts = { ...node.facts(), processes: [{ id: 'p', ageMs: 1, unread: 'it reads another file' }] };
     const context = { ...node.probe(), loaded: 'new' };
-    const action = nextAction(facts, plan, context);
+    const action = chooseNextAction(facts, plan, context);
     assert.equal(action.do, plan === PLAN ? 'begin' : 'fail');
     const journal = { ...LEGACY_JOURNAL, apply: plan === PLAN ? 'restart' : 'reload' } as const;
-    assert.equal(nextAction({ ...facts, journal }, plan, context).do, 'roll-back');
+    assert.equal(chooseNextAction({ ...facts, journal }, plan, context).do, 'roll-back');
   }
 });
 
@@ -146,13 +152,13 @@ test('a rollback keeps a file that an operator has repaired', () => {
   });
   node.ca.hash = 'repaired';
   assert.match(
-    JSON.stringify(nextAction(node.facts(), PLAN, node.probe())),
+    JSON.stringify(chooseNextAction(node.facts(), PLAN, node.probe())),
     /"finish".*neither the old nor/u,
   );
 });
 
 /** A journal as 0.4.0 wrote it. */
-const LEGACY_JOURNAL: Journal = {
+const LEGACY_JOURNAL: NodeJournal = {
   version: 1,
   phase: 'forward',
   target: 'new',
@@ -165,7 +171,7 @@ const LEGACY_JOURNAL: Journal = {
 
 test('work that 0.4.0 left on a node is finished, reported or retried', () => {
   const failure = { step: 'stop', output: 'the old API server did not exit' };
-  const stuck: Journal = { ...LEGACY_JOURNAL, phase: 'back', parks: 2, failure };
+  const stuck: NodeJournal = { ...LEGACY_JOURNAL, phase: 'back', parks: 2, failure };
   const reported = /^stop: the old API server did not exit\. The old CA was restored/u;
   for (const [journal, plan, expected] of [
     [LEGACY_JOURNAL, PLAN, /^done$/u],

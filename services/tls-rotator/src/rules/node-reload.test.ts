@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { NodeFacts } from './node-facts.ts';
-import { type Action, isUnfinished, type NodeContext, type NodePlan, nextAction } from './node-machine.ts';
+import {
+  chooseNextAction,
+  hasUnfinishedWork,
+  type NodeAction,
+  type NodeContext,
+  type NodePlan,
+} from './node-machine.ts';
 
 const PLAN: NodePlan = {
   attempt: 'first',
@@ -45,11 +51,11 @@ class ReloadingNode {
     };
   }
 
-  next(plan = PLAN): Action {
-    return nextAction(this.facts(), plan, { ...CONTEXT, loaded: this.loaded });
+  next(plan = PLAN): NodeAction {
+    return chooseNextAction(this.facts(), plan, { ...CONTEXT, loaded: this.loaded });
   }
 
-  apply(action: Action): void {
+  apply(action: NodeAction): void {
     this.steps.push(action.do);
     if (action.do === 'begin') {
       if (this.journal === undefined) this.kept = this.ca.hash;
@@ -64,7 +70,7 @@ class ReloadingNode {
   }
 }
 
-function run(node: ReloadingNode, plan = PLAN): Action {
+function run(node: ReloadingNode, plan = PLAN): NodeAction {
   for (let step = 0; step < 200; step += 1) {
     const action = node.next(plan);
     if (action.do === 'nothing' || action.do === 'fail') return action;
@@ -85,7 +91,7 @@ describe('a node whose API server reloads the file', () => {
     for (const crashAfter of [1, 2, 3]) {
       const node = new ReloadingNode();
       for (let step = 0; step < crashAfter; step += 1) node.apply(node.next());
-      assert.equal(isUnfinished(node.facts()), true);
+      assert.equal(hasUnfinishedWork(node.facts()), true);
       assert.deepEqual(run(node), { do: 'nothing' });
       assert.equal(node.loaded, 'new');
     }
@@ -116,15 +122,19 @@ describe('a node whose API server reloads the file', () => {
     const stop = node.next();
     assert.match(JSON.stringify(stop), /"do":"fail","step":"reload","reason":".*restartWithoutMetric/u);
     const plan = { ...PLAN, reload: { timeoutMs: 1, otherwiseRestart: true } };
-    const waitAction = nextAction(node.facts(), plan, { ...CONTEXT, loaded: undefined });
+    const waitAction = chooseNextAction(node.facts(), plan, { ...CONTEXT, loaded: undefined });
     assert.deepEqual(waitAction, { do: 'wait', phase: 'Waiting', reason: 'it is the only node' });
-    const beginAction = nextAction(node.facts(), plan, { ...CONTEXT, gate: undefined, loaded: undefined });
+    const beginAction = chooseNextAction(node.facts(), plan, {
+      ...CONTEXT,
+      gate: undefined,
+      loaded: undefined,
+    });
     assert.equal(beginAction.do === 'begin' && beginAction.journal.apply, 'restart');
     node.apply(beginAction);
     node.apply(node.next(plan));
     // If the metric appears after work has started, the node still gets a restart.
     node.loaded = 'old';
-    assert.equal(nextAction(node.facts(), plan, { ...CONTEXT, gate: undefined }).do, 'arm');
+    assert.equal(chooseNextAction(node.facts(), plan, { ...CONTEXT, gate: undefined }).do, 'arm');
   });
 
   test('times out without a restart if it stops reporting its hash during the wait', () => {
@@ -133,8 +143,8 @@ describe('a node whose API server reloads the file', () => {
     node.loaded = undefined;
     const plan = { ...PLAN, reload: { timeoutMs: 180_000, otherwiseRestart: true } };
     const context = { ...CONTEXT, gate: undefined, loaded: undefined };
-    assert.equal(nextAction(node.facts(), plan, context).do, 'wait');
+    assert.equal(chooseNextAction(node.facts(), plan, context).do, 'wait');
     node.nowMs += 200_000;
-    assert.equal(nextAction(node.facts(), plan, context).do, 'roll-back');
+    assert.equal(chooseNextAction(node.facts(), plan, context).do, 'roll-back');
   });
 });

@@ -1,21 +1,21 @@
 import { X509Certificate } from 'node:crypto';
 
-export const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/gu;
+export const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/gu;
 
 /** Formats certificates as PEM in the given order, without duplicates. */
-export function writeBundle(certificates: readonly X509Certificate[]): string {
-  return writeCertificates([
+export function formatBundle(certificates: readonly X509Certificate[]): string {
+  return formatCertificates([
     ...new Map(certificates.map((certificate) => [certificate.fingerprint256, certificate])).values(),
   ]);
 }
 
-export function writeCertificates(certificates: readonly X509Certificate[]): string {
+export function formatCertificates(certificates: readonly X509Certificate[]): string {
   return certificates.map((certificate) => `${certificate.toString().trim()}\n`).join('');
 }
 
 /** Extracts the PEM blocks and rewraps them at 64 characters, as RFC 7468 specifies. */
-export function writeBlocks(text: string): string {
-  const blocks = [...text.matchAll(BLOCK)].map(([block, label]) => {
+export function normalizePem(text: string): string {
+  const blocks = [...text.matchAll(PEM_BLOCK)].map(([block, label]) => {
     const formatMarker = (word: string) => `-----${word} ${label}-----`;
     const body = block
       .slice(formatMarker('BEGIN').length, -formatMarker('END').length)
@@ -26,8 +26,8 @@ export function writeBlocks(text: string): string {
 }
 
 /** Returns the certificates that OpenSSL can read, and skips everything else. */
-export function lenientCertificates(text: string): X509Certificate[] {
-  return [...text.matchAll(BLOCK)].flatMap(([block]) => {
+export function parseReadableCertificates(text: string): X509Certificate[] {
+  return [...text.matchAll(PEM_BLOCK)].flatMap(([block]) => {
     try {
       return [new X509Certificate(block)];
     } catch {

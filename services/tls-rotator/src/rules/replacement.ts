@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 
 /** The parts of a server certificate that clients check. */
-export type Leaf = {
+export type LeafCertificate = {
   /** The SHA-256 in hex. */
   fingerprint: string;
   /** The certificate's lowercase DNS names and its IP addresses. Clients ignore the common name. */
@@ -15,7 +15,7 @@ export type Leaf = {
 const MAX_HOST_LIST_CHARS = 300;
 
 /** Parses a DER certificate, or the first certificate in a PEM string. Returns undefined if there is none. */
-export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
+export function parseLeafCertificate(certificate: string | Uint8Array): LeafCertificate | undefined {
   try {
     const leaf = new X509Certificate(certificate);
     const names = (leaf.subjectAltName ?? '').split(', ');
@@ -31,7 +31,7 @@ export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
 }
 
 /** Whether user input matches a fingerprint. It also accepts the output of `openssl x509 -fingerprint -sha256`. */
-export function isFingerprintOf(text: string, fingerprint: string): boolean {
+export function matchesFingerprint(text: string, fingerprint: string): boolean {
   const normalized = text.toLowerCase().replaceAll(/[\s:]/gu, '');
   return normalized.replace(/^sha256fingerprint=/u, '') === fingerprint;
 }
@@ -44,7 +44,7 @@ function normalizeHost(host: string): string {
  * Whether the certificate covers the host. A wildcard matches exactly one label, and a wildcard host is covered only by
  * the same wildcard.
  */
-export function namesHost({ hosts }: Pick<Leaf, 'hosts'>, host: string): boolean {
+export function coversHost({ hosts }: Pick<LeafCertificate, 'hosts'>, host: string): boolean {
   const name = normalizeHost(host);
   return hosts.includes(name) || (isIP(name) === 0 && hosts.includes(name.replace(/^[^.]+\./u, '*.')));
 }
@@ -53,9 +53,12 @@ export function namesHost({ hosts }: Pick<Leaf, 'hosts'>, host: string): boolean
  * Explains why clients that accept the current certificates might reject the next one, or returns undefined if there is
  * no such risk.
  */
-export function findLoss(currentLeaves: readonly Leaf[], next: Leaf): string | undefined {
+export function findReplacementRisk(
+  currentLeaves: readonly LeafCertificate[],
+  next: LeafCertificate,
+): string | undefined {
   const droppedHosts = [...new Set(currentLeaves.flatMap(({ hosts }) => hosts))].filter(
-    (host) => !namesHost(next, host),
+    (host) => !coversHost(next, host),
   );
   const list = droppedHosts.sort().join(', ');
   const clippedList = list.length > MAX_HOST_LIST_CHARS ? `${list.slice(0, MAX_HOST_LIST_CHARS)}…` : list;

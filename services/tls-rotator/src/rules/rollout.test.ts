@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
-import { makeCa } from '../../test/pki.ts';
-import { bundleFor, dropAt, mayDropOld, type TrustFacts } from './rollout.ts';
+import { createTestCa } from '../../test/pki.ts';
+import { buildNodeBundle, canDropOldCas, getOldCaDropTime, type TrustFacts } from './rollout.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
@@ -12,7 +12,7 @@ describe("a node's CA bundle", { skip }, () => {
   let [older, newer] = ['', ''];
   before(async () => {
     dir = await tempDir('trust');
-    [older, newer] = ['older', 'newer'].map((name) => `${makeCa(dir.path, name).cert.trim()}\n`) as [
+    [older, newer] = ['older', 'newer'].map((name) => `${createTestCa(dir.path, name).cert.trim()}\n`) as [
       string,
       string,
     ];
@@ -28,21 +28,21 @@ describe("a node's CA bundle", { skip }, () => {
   });
 
   test('holds both CAs at first, and only the new one after it has been served long enough', () => {
-    assert.equal(bundleFor(buildFacts(), older).text, newer + older);
-    assert.equal(bundleFor(buildFacts({ servedSinceMs: 4500 }), newer + older).text, newer + older);
-    assert.equal(bundleFor(buildFacts({ servedSinceMs: 4000 }), newer + older).text, newer);
-    assert.equal(bundleFor(buildFacts(), '').text, newer);
+    assert.equal(buildNodeBundle(buildFacts(), older).text, newer + older);
+    assert.equal(buildNodeBundle(buildFacts({ servedSinceMs: 4500 }), newer + older).text, newer + older);
+    assert.equal(buildNodeBundle(buildFacts({ servedSinceMs: 4000 }), newer + older).text, newer);
+    assert.equal(buildNodeBundle(buildFacts(), '').text, newer);
   });
 
   test('is left unchanged if it already holds the new CA', () => {
     const text = `# by hand\n${older}${newer}`;
-    assert.equal(bundleFor(buildFacts(), text).text, text);
+    assert.equal(buildNodeBundle(buildFacts(), text).text, text);
   });
 
   test('drops the old CA at a predictable time', () => {
-    assert.equal(dropAt(buildFacts()), undefined);
-    assert.equal(dropAt(buildFacts({ servedSinceMs: 4500 })), 5500);
-    assert.equal(dropAt(buildFacts({ servedSinceMs: 4000 })), undefined);
-    assert.equal(mayDropOld(buildFacts({ servedSinceMs: 4000 })), true);
+    assert.equal(getOldCaDropTime(buildFacts()), undefined);
+    assert.equal(getOldCaDropTime(buildFacts({ servedSinceMs: 4500 })), 5500);
+    assert.equal(getOldCaDropTime(buildFacts({ servedSinceMs: 4000 })), undefined);
+    assert.equal(canDropOldCas(buildFacts({ servedSinceMs: 4000 })), true);
   });
 });

@@ -1,5 +1,5 @@
-import { bundleHolds, joinBundles } from './bundles.ts';
-import { hashOf } from './certificates.ts';
+import { hasAllCertificates, joinBundles } from './bundles.ts';
+import { sha256Hex } from './certificates.ts';
 
 export type NodeView = {
   name: string;
@@ -17,23 +17,23 @@ export type NodeView = {
  * Picks the node to work on: one with work in progress, or else the first that is not done.
  * @returns undefined if every node is done or unreachable
  */
-export function pickNode(nodes: readonly NodeView[]): NodeView | undefined {
+export function pickNextNode(nodes: readonly NodeView[]): NodeView | undefined {
   return nodes.find((node) => node.unfinished) ?? nodes.find((node) => !node.done && !node.unreachable);
 }
 
-export const ONLY_NODE = 'it is the only node: its restart needs restart.allowDowntime';
+export const ONLY_NODE_MESSAGE = 'it is the only node: its restart needs restart.allowDowntime';
 
 /**
  * Explains why a node's API server must not be stopped now. All other API servers have to be ready first.
  * @returns undefined if it may be stopped
  */
-export function gateFor(
+export function findRestartBlocker(
   name: string,
   nodes: readonly Pick<NodeView, 'name' | 'ready'>[],
   allowDowntime: boolean,
 ): string | undefined {
   const others = nodes.filter((node) => node.name !== name);
-  if (others.length === 0) return allowDowntime ? undefined : ONLY_NODE;
+  if (others.length === 0) return allowDowntime ? undefined : ONLY_NODE_MESSAGE;
   const downNodes = others.filter((node) => !node.ready).map((node) => node.name);
   if (downNodes.length === 0) return undefined;
   return `waiting for the API server of ${downNodes.join(', ')}`;
@@ -53,7 +53,7 @@ export type TrustFacts = {
 };
 
 /** Whether old CAs can be dropped, because the ingress has served only certificates from the new CA for long enough. */
-export function mayDropOld(facts: TrustFacts): boolean {
+export function canDropOldCas(facts: TrustFacts): boolean {
   return facts.servedSinceMs !== undefined && facts.nowMs - facts.servedSinceMs >= facts.dropAfterMs;
 }
 
@@ -63,26 +63,26 @@ export function mayDropOld(facts: TrustFacts): boolean {
  * serves.
  * @param currentBundle the node's current file, or an empty string if it has none
  */
-export function bundleFor(facts: TrustFacts, currentBundle: string): NodeBundle {
-  const text = mayDropOld(facts)
+export function buildNodeBundle(facts: TrustFacts, currentBundle: string): NodeBundle {
+  const text = canDropOldCas(facts)
     ? buildFinalBundle(facts.source, currentBundle)
     : buildTransitionBundle(facts.source, currentBundle);
-  return { text, hash: hashOf(text) };
+  return { text, hash: sha256Hex(text) };
 }
 
 /** A file that already trusts the new CA is left unchanged, because any edit would cost a restart. */
 function buildTransitionBundle(source: string, currentBundle: string): string {
-  return bundleHolds(currentBundle, source) ? currentBundle : joinBundles(source, currentBundle);
+  return hasAllCertificates(currentBundle, source) ? currentBundle : joinBundles(source, currentBundle);
 }
 
 function buildFinalBundle(source: string, currentBundle: string): string {
-  const isSame = bundleHolds(currentBundle, source) && bundleHolds(source, currentBundle);
+  const isSame = hasAllCertificates(currentBundle, source) && hasAllCertificates(source, currentBundle);
   return isSame ? currentBundle : joinBundles(source, '');
 }
 
 /** Returns when the old CAs will be dropped, in epoch milliseconds, or undefined if no drop is scheduled. */
-export function dropAt(facts: TrustFacts): number | undefined {
-  return facts.servedSinceMs === undefined || mayDropOld(facts)
+export function getOldCaDropTime(facts: TrustFacts): number | undefined {
+  return facts.servedSinceMs === undefined || canDropOldCas(facts)
     ? undefined
     : facts.servedSinceMs + facts.dropAfterMs;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gateFor, type NodeView, pickNode } from '../rules/rollout.ts';
-import { isContested, NO_CONTEST, noteFight, ownerOf, selectNamespaces } from './selection.ts';
+import { findRestartBlocker, type NodeView, pickNextNode } from '../rules/rollout.ts';
+import { findSecretOwner, isContested, NO_CONTENTION, recordRestore, selectNamespaces } from './selection.ts';
 
 const source = { namespace: 'ingress', name: 'ingress-tls' };
 const existing = ['ingress', 'a', 'b', 'c'].map((name) => ({ name, terminating: name === 'c' }));
@@ -40,23 +40,23 @@ test('the older of two claims on a Secret wins', () => {
     claim('b-same', 2, ['b']),
     claim('else', 0, ['*'], 't'),
   ];
-  assert.equal(ownerOf(claims, 's', 'a'), 'old');
-  assert.equal(ownerOf(claims, 's', 'b'), 'b-same');
-  assert.equal(ownerOf(claims, 's', 'c'), 'young');
-  assert.equal(ownerOf(claims, 'u', 'c'), undefined);
+  assert.equal(findSecretOwner(claims, 's', 'a'), 'old');
+  assert.equal(findSecretOwner(claims, 's', 'b'), 'b-same');
+  assert.equal(findSecretOwner(claims, 's', 'c'), 'young');
+  assert.equal(findSecretOwner(claims, 'u', 'c'), undefined);
 });
 
 test('three overwrites in ten minutes make a Secret contested, with a growing backoff that resets after a quiet day', () => {
   const minute = 60_000;
-  let contention = noteFight(noteFight(NO_CONTEST, 0), 4 * minute);
+  let contention = recordRestore(recordRestore(NO_CONTENTION, 0), 4 * minute);
   assert.ok(!isContested(contention, 4 * minute));
-  assert.ok(!isContested(noteFight(contention, 15 * minute), 15 * minute), 'they lie too far apart');
-  contention = noteFight(contention, 9 * minute);
+  assert.ok(!isContested(recordRestore(contention, 15 * minute), 15 * minute), 'they lie too far apart');
+  contention = recordRestore(contention, 9 * minute);
   assert.ok(isContested(contention, 18 * minute));
   assert.ok(!isContested(contention, 19 * minute));
-  for (const minutes of [20, 21, 22]) contention = noteFight(contention, minutes * minute);
+  for (const minutes of [20, 21, 22]) contention = recordRestore(contention, minutes * minute);
   assert.equal(contention.backOffUntilMs, 42 * minute);
-  for (const minutes of [3000, 3001, 3002]) contention = noteFight(contention, minutes * minute);
+  for (const minutes of [3000, 3001, 3002]) contention = recordRestore(contention, minutes * minute);
   assert.equal(contention.backOffUntilMs, 3012 * minute);
 });
 
@@ -69,15 +69,15 @@ test('picks one node at a time, unfinished ones first, and none while another is
     done: false,
     ...overrides,
   });
-  assert.equal(pickNode([node('a'), node('b', { unfinished: true })])?.name, 'b');
-  assert.equal(pickNode([node('a', { done: true }), node('b')])?.name, 'b');
-  assert.equal(pickNode([node('a', { unreachable: true, ready: false }), node('b')])?.name, 'b');
-  assert.equal(pickNode([node('a', { done: true })]), undefined);
-  assert.equal(gateFor('a', [node('a'), node('b'), node('c')], false), undefined);
+  assert.equal(pickNextNode([node('a'), node('b', { unfinished: true })])?.name, 'b');
+  assert.equal(pickNextNode([node('a', { done: true }), node('b')])?.name, 'b');
+  assert.equal(pickNextNode([node('a', { unreachable: true, ready: false }), node('b')])?.name, 'b');
+  assert.equal(pickNextNode([node('a', { done: true })]), undefined);
+  assert.equal(findRestartBlocker('a', [node('a'), node('b'), node('c')], false), undefined);
   assert.match(
-    gateFor('a', [node('a', { ready: false }), node('b', { ready: false })], false) ?? '',
+    findRestartBlocker('a', [node('a', { ready: false }), node('b', { ready: false })], false) ?? '',
     /of b$/u,
   );
-  assert.match(gateFor('a', [node('a')], false) ?? '', /allowDowntime/u);
-  assert.equal(gateFor('a', [node('a')], true), undefined);
+  assert.match(findRestartBlocker('a', [node('a')], false) ?? '', /allowDowntime/u);
+  assert.equal(findRestartBlocker('a', [node('a')], true), undefined);
 });

@@ -1,14 +1,17 @@
-import { backoffMs } from '@colonnade/service-kit/backoff';
-import type { Spec } from '../spec.ts';
+import { computeBackoffMs } from '@colonnade/service-kit/backoff';
+import type { IngressTlsSpec } from '../spec.ts';
 
 type Labels = Readonly<Record<string, string>>;
 export type NamespaceFacts = { name: string; terminating: boolean; labels?: Labels | undefined };
 
 /** The spec fields that select namespaces. A namespace must satisfy all of them. */
-type NamespaceCriteria = Pick<Spec, 'namespaces' | 'excludeNamespaces' | 'namespaceSelector'>;
+type NamespaceCriteria = Pick<IngressTlsSpec, 'namespaces' | 'excludeNamespaces' | 'namespaceSelector'>;
 
 /** Whether a namespace is listed and not excluded, ignoring its labels. */
-export function isListed({ namespaces, excludeNamespaces = [] }: NamespaceCriteria, name: string): boolean {
+export function isNamespaceListed(
+  { namespaces, excludeNamespaces = [] }: NamespaceCriteria,
+  name: string,
+): boolean {
   const matches = (entry: string) =>
     entry.endsWith('*') ? name.startsWith(entry.slice(0, -1)) : entry === name;
   return namespaces.some(matches) && !excludeNamespaces.some(matches);
@@ -27,7 +30,7 @@ function hasLabels({ namespaceSelector = {} }: NamespaceCriteria, labels: Labels
   );
 }
 
-export type Selection = {
+export type NamespaceSelection = {
   /** The namespaces whose Secret is kept in sync, sorted by name. */
   targets: readonly string[];
   /**
@@ -42,11 +45,11 @@ export type Selection = {
 export function selectNamespaces(
   spec: NamespaceCriteria & { secretName: string; source: { namespace: string; name: string } },
   existing: readonly NamespaceFacts[],
-): Selection {
+): NamespaceSelection {
   const byName = new Map(existing.map((namespace) => [namespace.name, namespace]));
   const candidates = spec.namespaces.includes('*') ? [...byName.keys()] : [...new Set(spec.namespaces)];
   const isSource = (name: string) => name === spec.source.namespace && spec.secretName === spec.source.name;
-  const listedNames = candidates.filter((name) => !isSource(name) && isListed(spec, name)).sort();
+  const listedNames = candidates.filter((name) => !isSource(name) && isNamespaceListed(spec, name)).sort();
   const selectedNames = listedNames.filter((name) => hasLabels(spec, byName.get(name)?.labels));
   return {
     targets: selectedNames.filter((name) => byName.get(name)?.terminating === false),
@@ -61,21 +64,22 @@ type SecretClaim = NamespaceCriteria & { name: string; createdAtMs: number; secr
  * If several IngressTLS resources claim the same Secret, the oldest wins. Ties within a second are broken by name.
  * @returns the target's owner, or undefined if it is unclaimed
  */
-export function ownerOf(
+export function findSecretOwner(
   claims: readonly SecretClaim[],
   secretName: string,
   namespace: string,
   labels?: Labels,
 ): string | undefined {
   const matchingClaims = claims.filter(
-    (claim) => claim.secretName === secretName && isListed(claim, namespace) && hasLabels(claim, labels),
+    (claim) =>
+      claim.secretName === secretName && isNamespaceListed(claim, namespace) && hasLabels(claim, labels),
   );
   const [oldest] = matchingClaims.sort((a, b) => a.createdAtMs - b.createdAtMs || (a.name < b.name ? -1 : 1));
   return oldest?.name;
 }
 
 /** The history of a Secret that another program keeps overwriting. Times are in epoch milliseconds. */
-export type Contest = {
+export type SecretContention = {
   /** The most recent times that we had to restore the Secret. */
   fights: readonly number[];
   /** The Secret is left alone until this time. */
@@ -84,7 +88,7 @@ export type Contest = {
   rounds: number;
 };
 
-export const NO_CONTEST: Contest = { fights: [], backOffUntilMs: 0, rounds: 0 };
+export const NO_CONTENTION: SecretContention = { fights: [], backOffUntilMs: 0, rounds: 0 };
 
 const WINDOW_MS = 10 * 60_000;
 const CONTESTED_RESTORES = 3;
@@ -93,7 +97,7 @@ const MAX_BACK_OFF_MS = 4 * 60 * 60_000;
 const BACK_OFF_RESET_MS = 24 * 60 * 60_000;
 
 /** Whether we are currently leaving the target to the other writer. */
-export function isContested(contention: Contest, nowMs: number): boolean {
+export function isContested(contention: SecretContention, nowMs: number): boolean {
   // A longer wait than any back-off means that the date was set back.
   return nowMs < contention.backOffUntilMs && contention.backOffUntilMs - nowMs <= MAX_BACK_OFF_MS;
 }
@@ -101,12 +105,12 @@ export function isContested(contention: Contest, nowMs: number): boolean {
 /**
  * Records that we restored a target after someone else changed it. Three restores in ten minutes mark it as contested.
  */
-export function noteFight(contention: Contest, nowMs: number): Contest {
+export function recordRestore(contention: SecretContention, nowMs: number): SecretContention {
   const lastRestoreMs = contention.fights.at(-1) ?? 0;
   const rounds =
     nowMs - Math.max(lastRestoreMs, contention.backOffUntilMs) > BACK_OFF_RESET_MS ? 0 : contention.rounds;
   const restoreTimes = [...contention.fights.filter((atMs) => Math.abs(nowMs - atMs) < WINDOW_MS), nowMs];
   if (restoreTimes.length < CONTESTED_RESTORES) return { fights: restoreTimes, backOffUntilMs: 0, rounds };
-  const pauseMs = backoffMs(rounds + 1, { firstMs: WINDOW_MS, maxMs: MAX_BACK_OFF_MS });
+  const pauseMs = computeBackoffMs(rounds + 1, { firstMs: WINDOW_MS, maxMs: MAX_BACK_OFF_MS });
   return { fights: [], backOffUntilMs: nowMs + pauseMs, rounds: rounds + 1 };
 }

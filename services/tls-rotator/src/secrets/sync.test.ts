@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { skipWithoutPrograms } from '../../../../test/support/programs.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { makeCa } from '../../test/pki.ts';
-import type { KubeClient, Secret } from '../kube/client.ts';
-import { createSecretSync, type SyncJob, type SyncWatcher } from './sync.ts';
-import { type TargetView, viewOf } from './write-target.ts';
+import { createTestCa } from '../../test/pki.ts';
+import type { KubeClient, KubeSecret } from '../kube/client.ts';
+import { createSecretSync, type SyncJob, type SyncTelemetry } from './sync.ts';
+import { type TargetView, toTargetView } from './write-target.ts';
 
 const skip = skipWithoutPrograms('openssl');
 
-const TELEMETRY: SyncWatcher = {
+const TELEMETRY: SyncTelemetry = {
   targetMissing() {},
   targetWritten() {},
   targetFailed() {},
@@ -19,16 +19,16 @@ const TELEMETRY: SyncWatcher = {
 
 function createFakeCluster(types: Readonly<Record<string, string>>) {
   const views = new Map<string, TargetView>();
-  const buildSecret = (namespace: string, type: string, data: Secret['data'] = {}): Secret => ({
+  const buildSecret = (namespace: string, type: string, data: KubeSecret['data'] = {}): KubeSecret => ({
     metadata: { name: 'tls', namespace, uid: namespace, resourceVersion: '1' },
     type,
     data,
   });
   for (const [namespace, type] of Object.entries(types))
-    views.set(namespace, viewOf(buildSecret(namespace, type)));
+    views.set(namespace, toTargetView(buildSecret(namespace, type)));
   let refusal: ColonnadeError | undefined;
   const client = {
-    request: async (_method: string, path: string, { body }: { body: Secret }) => {
+    request: async (_method: string, path: string, { body }: { body: KubeSecret }) => {
       if (refusal !== undefined) throw refusal;
       const namespace = path.split('/')[4] as string;
       return buildSecret(namespace, views.get(namespace)?.type ?? body.type ?? '', body.data);
@@ -43,7 +43,7 @@ function createFakeCluster(types: Readonly<Record<string, string>>) {
     rivalIn: () => undefined,
     targets: {
       get: (namespace) => views.get(namespace),
-      note: (secret) => void views.set(secret.metadata.namespace as string, viewOf(secret)),
+      note: (secret) => void views.set(secret.metadata.namespace as string, toTargetView(secret)),
     },
   };
   const setRefusal = (next: ColonnadeError | undefined) => {
@@ -51,7 +51,7 @@ function createFakeCluster(types: Readonly<Record<string, string>>) {
   };
   /** Simulates another writer changing a Secret. */
   const overwriteSecret = (namespace: string) =>
-    views.set(namespace, viewOf(buildSecret(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })));
+    views.set(namespace, toTargetView(buildSecret(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })));
   return { client, job, views, refuse: setRefusal, change: overwriteSecret };
 }
 
@@ -133,9 +133,9 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
 }, async () => {
   await using dir = await tempDir('target-ca');
   const [first, second, clients] = [
-    makeCa(dir.path, 'first'),
-    makeCa(dir.path, 'second'),
-    makeCa(dir.path, 'clients'),
+    createTestCa(dir.path, 'first'),
+    createTestCa(dir.path, 'second'),
+    createTestCa(dir.path, 'clients'),
   ];
   const base64 = (text: string) => Buffer.from(text).toString('base64');
   const cas: Record<string, string> = {
@@ -143,7 +143,7 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
     both: first.cert + second.cert,
     clients: clients.cert,
   };
-  const buildSecret = (namespace: string, data: Secret['data']): Secret => ({
+  const buildSecret = (namespace: string, data: KubeSecret['data']): KubeSecret => ({
     metadata: { name: 'tls', namespace, uid: namespace, resourceVersion: '1' },
     type: 'kubernetes.io/tls',
     data: { ...data, 'ca.crt': base64(cas[namespace] ?? '') },
@@ -151,9 +151,9 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
   const { job, views } = createFakeCluster({ own: '', both: '', clients: '', none: '' });
   const oldData = { 'tls.crt': base64(first.issue('old').cert) };
   for (const namespace of job.selection.targets)
-    views.set(namespace, viewOf(buildSecret(namespace, oldData)));
+    views.set(namespace, toTargetView(buildSecret(namespace, oldData)));
   const client = {
-    request: async (_method: string, path: string, { body }: { body: Secret }) =>
+    request: async (_method: string, path: string, { body }: { body: KubeSecret }) =>
       buildSecret(path.split('/')[4] as string, body.data),
   } as unknown as KubeClient;
   const sync = createSecretSync(client, TELEMETRY, 1);
@@ -161,6 +161,6 @@ test('reports a target whose own ca.crt fit the previous certificate but not the
   for (const _pass of ['writes', 'finds nothing to write'])
     assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, ['own']);
   cas.own = second.cert;
-  views.set('own', viewOf(buildSecret('own', data)));
+  views.set('own', toTargetView(buildSecret('own', data)));
   assert.deepEqual((await sync.run({ ...job, data })).outdatedCa, []);
 });

@@ -1,10 +1,16 @@
-import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
-import type { KubeClient, Secret } from '../kube/client.ts';
-import type { Leaf } from '../rules/replacement.ts';
-import { type Contest, isContested, NO_CONTEST, noteFight, type Selection } from './selection.ts';
+import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backoff';
+import type { KubeClient, KubeSecret } from '../kube/client.ts';
+import type { LeafCertificate } from '../rules/replacement.ts';
 import {
-  dataHash,
-  immutableReason,
+  isContested,
+  type NamespaceSelection,
+  NO_CONTENTION,
+  recordRestore,
+  type SecretContention,
+} from './selection.ts';
+import {
+  describeImmutableSecret,
+  hashTargetData,
   type TargetData,
   type TargetView,
   TLS_TYPE,
@@ -12,7 +18,7 @@ import {
   writeTarget,
 } from './write-target.ts';
 
-export const COUNTED = [
+export const TARGET_OUTCOMES = [
   'updated',
   'unchanged',
   'created',
@@ -21,12 +27,12 @@ export const COUNTED = [
   'contested',
   'conflict',
 ] as const;
-export type Counts = Record<(typeof COUNTED)[number], number>;
-export type Failure = { namespace: string; reason: string };
+export type TargetCounts = Record<(typeof TARGET_OUTCOMES)[number], number>;
+export type TargetFailure = { namespace: string; reason: string };
 export type SyncResult = {
-  counts: Counts;
+  counts: TargetCounts;
   /** The first 20 failures, in this order: unconfirmed, failed, contested, conflicting. */
-  failures: readonly Failure[];
+  failures: readonly TargetFailure[];
   /** Whether any target is waiting for an operator's confirmation. Such a target counts as failed. */
   needsConfirmation?: boolean;
   /** The time of the next retry of a failed or contested target, in epoch milliseconds. */
@@ -44,14 +50,14 @@ export type SyncJob = {
   secretName: string;
   createIfMissing: boolean;
   data: TargetData;
-  selection: Selection;
+  selection: NamespaceSelection;
   /** Returns the older IngressTLS that manages this target, if any. Such a target is left alone. */
   rivalIn: (namespace: string) => string | undefined;
   /** Returns the reason, if any, that the source must not replace this certificate in a new target. */
-  whyKeep?: ((currentLeaf: Leaf) => string | undefined) | undefined;
+  whyKeep?: ((currentLeaf: LeafCertificate) => string | undefined) | undefined;
   /** The `retry` annotation. Changing it clears the backoff of failed and contested targets. */
   retry?: string | undefined;
-  targets: { get(namespace: string): TargetView | undefined; note(secret: Secret): void };
+  targets: { get(namespace: string): TargetView | undefined; note(secret: KubeSecret): void };
 };
 
 const MAX_REPORTED_FAILURES = 20;
@@ -59,7 +65,7 @@ const MAX_REPORTED_FAILURES = 20;
 /** The state kept for one target between passes of an IngressTLS. */
 type TargetState = {
   /** Conflicts over changes to the Secret are tracked separately from conflicts over its deletion. */
-  contests: { changed: Contest; deleted: Contest };
+  contests: { changed: SecretContention; deleted: SecretContention };
   written: string | undefined;
   failure: FailedWrite | undefined;
   /** A `ca.crt` that never fit the certificate has another purpose, such as checking clients. */
@@ -75,13 +81,13 @@ type FailedWrite = {
   version: string | undefined;
 };
 
-const RETRY_BACKOFF = { firstMs: 5000, maxMs: 10 * 60_000, jitter: JITTER };
+const RETRY_BACKOFF = { firstMs: 5000, maxMs: 10 * 60_000, jitter: STANDARD_JITTER };
 
 type Tally = ReturnType<typeof createTally>;
 
 function createTally(job: SyncJob) {
-  const counts = Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
-  const failures: Record<'unconfirmed' | 'failed' | 'contested' | 'conflict', Failure[]> = {
+  const counts = Object.fromEntries(TARGET_OUTCOMES.map((name) => [name, 0])) as TargetCounts;
+  const failures: Record<'unconfirmed' | 'failed' | 'contested' | 'conflict', TargetFailure[]> = {
     unconfirmed: [],
     failed: [],
     contested: [],
@@ -109,7 +115,7 @@ function createTally(job: SyncJob) {
       retryAtMs = Math.min(retryAtMs ?? atMs, atMs);
       fail('failed', namespace, `${reason}; the next try is at ${new Date(atMs).toISOString()}`);
     },
-    count(outcome: keyof Counts) {
+    count(outcome: keyof TargetCounts) {
       counts[outcome] += 1;
     },
     contested(namespace: string, untilMs: number) {
@@ -146,8 +152,8 @@ function listNonTlsTargets({ selection, targets, rivalIn }: SyncJob): SyncResult
 type SyncPlan = {
   /** The changes in the order in which they would start. */
   changes: readonly { namespace: string; does: 'update' | 'create' }[];
-  counts: Counts;
-  failures: readonly Failure[];
+  counts: TargetCounts;
+  failures: readonly TargetFailure[];
 };
 
 /**
@@ -193,7 +199,7 @@ function isBackingOff(failure: FailedWrite, desiredHash: string, existing: Targe
 
 /** @param states the state from this process's earlier passes, which is not shared with other replicas */
 function planSync(job: SyncJob, states: ReadonlyMap<string, TargetState> | undefined): SyncPlan {
-  const desiredHash = dataHash(job.data);
+  const desiredHash = hashTargetData(job.data);
   const tally = createTally(job);
   const changes: { namespace: string; does: 'update' | 'create' }[] = [];
   const addChange = (namespace: string, does: 'update' | 'create') => {
@@ -207,7 +213,10 @@ function planSync(job: SyncJob, states: ReadonlyMap<string, TargetState> | undef
     else if (tallyIfSkipped(job, { namespace, wanted: desiredHash, mine: states?.get(namespace), tally }))
       continue;
     else if (existing?.immutable)
-      tally.failed(namespace, { reason: immutableReason(namespace, job.secretName), retryAtMs: Date.now() });
+      tally.failed(namespace, {
+        reason: describeImmutableSecret(namespace, job.secretName),
+        retryAtMs: Date.now(),
+      });
     else if (existing !== undefined) addChange(namespace, 'update');
     else if (job.createIfMissing) addChange(namespace, 'create');
     else tally.count('missing');
@@ -216,7 +225,7 @@ function planSync(job: SyncJob, states: ReadonlyMap<string, TargetState> | undef
   return { changes, counts, failures };
 }
 
-export type SyncWatcher = {
+export type SyncTelemetry = {
   /** Logged at `debug` level, because the spec allows targets to be missing. */
   targetMissing(facts: { namespace: string; secretName: string }): void;
   targetWritten(facts: { namespace: string; secretName: string; outcome: 'updated' | 'created' }): void;
@@ -232,7 +241,7 @@ export type SecretSync = {
 };
 
 /** Copies the source's fields to every target of an IngressTLS, a few at a time. */
-export function createSecretSync(client: KubeClient, telemetry: SyncWatcher, writers: number): SecretSync {
+export function createSecretSync(client: KubeClient, telemetry: SyncTelemetry, writers: number): SecretSync {
   const statesByOwner = new Map<string, { retry: SyncJob['retry']; memory: Map<string, TargetState> }>();
   const findStates = ({ owner, retry }: SyncJob) => {
     const entry = statesByOwner.get(owner);
@@ -245,7 +254,7 @@ export function createSecretSync(client: KubeClient, telemetry: SyncWatcher, wri
       const states = findStates(job) ?? new Map<string, TargetState>();
       statesByOwner.set(job.owner, { retry: job.retry, memory: states });
       const tally = createTally(job);
-      const desiredHash = dataHash(job.data);
+      const desiredHash = hashTargetData(job.data);
       const queue = job.selection.targets.values();
       const runWorker = async () => {
         for (const namespace of queue) {
@@ -285,7 +294,7 @@ function findDueTarget(
   let state = states.get(namespace);
   if (state === undefined) {
     state = {
-      contests: { changed: NO_CONTEST, deleted: NO_CONTEST },
+      contests: { changed: NO_CONTENTION, deleted: NO_CONTENTION },
       written: undefined,
       failure: undefined,
     };
@@ -301,7 +310,7 @@ function findDueTarget(
 async function syncTarget(
   client: KubeClient,
   job: SyncJob,
-  telemetry: SyncWatcher,
+  telemetry: SyncTelemetry,
   target: DueTarget,
 ): Promise<void> {
   const { namespace, wanted: desiredHash, mine: state, tally } = target;
@@ -318,7 +327,7 @@ async function syncTarget(
   });
   if (result.outcome === 'failed') {
     const tries = (state.failure?.wanted === desiredHash ? state.failure.tries : 0) + 1;
-    const retryAtMs = Date.now() + backoffMs(tries, RETRY_BACKOFF);
+    const retryAtMs = Date.now() + computeBackoffMs(tries, RETRY_BACKOFF);
     state.failure = {
       reason: result.reason,
       tries,
@@ -341,7 +350,7 @@ async function syncTarget(
     // Secret.
     for (const kind of existing === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
       if (isContested(state.contests[kind], Date.now())) continue;
-      const contention = noteFight(state.contests[kind], Date.now());
+      const contention = recordRestore(state.contests[kind], Date.now());
       state.contests[kind] = contention;
       const { backOffUntilMs } = contention;
       if (isContested(contention, Date.now()))

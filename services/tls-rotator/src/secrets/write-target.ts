@@ -1,15 +1,15 @@
 import { toColonnadeError } from '@colonnade/contracts';
 import {
-  CREATED_FOR,
+  CREATED_FOR_ANNOTATION,
   FIELD_MANAGER,
   type KubeClient,
+  type KubeSecret,
   MERGE_PATCH,
-  type Secret,
   secretPath,
   undefinedIfNotFound,
 } from '../kube/client.ts';
-import { hashOf, isTrustedBy } from '../rules/certificates.ts';
-import { type Leaf, readLeaf } from '../rules/replacement.ts';
+import { isTrustedBy, sha256Hex } from '../rules/certificates.ts';
+import { type LeafCertificate, parseLeafCertificate } from '../rules/replacement.ts';
 
 /** The cached view of a Secret. It holds a hash instead of the data, so that no private key stays in memory. */
 export type TargetView = {
@@ -18,7 +18,7 @@ export type TargetView = {
   /** The hash of the Secret's base64 `tls.crt` and `tls.key`. */
   hash: string;
   /** Undefined if `tls.crt` does not contain a certificate. */
-  leaf?: Leaf | undefined;
+  leaf?: LeafCertificate | undefined;
   /** Whether the Secret's own `ca.crt` trusts its `tls.crt`. Undefined if it has no `ca.crt`. */
   caFits?: boolean | undefined;
   immutable: boolean;
@@ -36,10 +36,10 @@ export const TLS_TYPE = 'kubernetes.io/tls';
 export type TargetData = { 'tls.crt': string; 'tls.key': string };
 
 /** Caches the last parsed certificate, because thousands of targets hold the same one. */
-let cachedLeaf: { crt: string; leaf: Leaf | undefined } = { crt: '', leaf: undefined };
+let cachedLeaf: { crt: string; leaf: LeafCertificate | undefined } = { crt: '', leaf: undefined };
 
-function parseLeafCached(crt: string): Leaf | undefined {
-  if (cachedLeaf.crt !== crt) cachedLeaf = { crt, leaf: readLeaf(Buffer.from(crt, 'base64')) };
+function parseLeafCached(crt: string): LeafCertificate | undefined {
+  if (cachedLeaf.crt !== crt) cachedLeaf = { crt, leaf: parseLeafCertificate(Buffer.from(crt, 'base64')) };
   return cachedLeaf.leaf;
 }
 
@@ -53,17 +53,17 @@ function isCaMatching(crt: string, ca: string): boolean | undefined {
   return cachedMatch.fits;
 }
 
-export function viewOf(secret: Secret): TargetView {
+export function toTargetView(secret: KubeSecret): TargetView {
   const { metadata, immutable, type, data } = secret;
   return {
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
-    hash: dataHash({ 'tls.crt': data?.['tls.crt'] ?? '', 'tls.key': data?.['tls.key'] ?? '' }),
+    hash: hashTargetData({ 'tls.crt': data?.['tls.crt'] ?? '', 'tls.key': data?.['tls.key'] ?? '' }),
     leaf: parseLeafCached(data?.['tls.crt'] ?? ''),
     caFits: isCaMatching(data?.['tls.crt'] ?? '', data?.['ca.crt'] ?? ''),
     immutable: immutable === true,
     type: type ?? 'Opaque',
-    createdFor: metadata.annotations?.[CREATED_FOR],
+    createdFor: metadata.annotations?.[CREATED_FOR_ANNOTATION],
     writers: (metadata.managedFields ?? []).flatMap(({ manager = FIELD_MANAGER, fieldsV1 }) => {
       const fields = { ...fieldsV1?.['f:data'], ...fieldsV1?.['f:stringData'] };
       return manager !== FIELD_MANAGER && ('f:tls.crt' in fields || 'f:tls.key' in fields) ? [manager] : [];
@@ -72,12 +72,12 @@ export function viewOf(secret: Secret): TargetView {
 }
 
 /** Explains that a target is immutable, and gives the command that fixes it. */
-export function immutableReason(namespace: string, secretName: string): string {
+export function describeImmutableSecret(namespace: string, secretName: string): string {
   return `the Secret is immutable: delete it (kubectl -n ${namespace} delete secret ${secretName}), then create it again or set createIfMissing`;
 }
 
-export function dataHash(data: TargetData): string {
-  return hashOf(`${data['tls.crt']}\n${data['tls.key']}`);
+export function hashTargetData(data: TargetData): string {
+  return sha256Hex(`${data['tls.crt']}\n${data['tls.key']}`);
 }
 
 type WriteJob = {
@@ -95,7 +95,7 @@ type WriteJob = {
 
 export type WriteResult =
   | { outcome: 'unchanged' | 'missing' }
-  | { outcome: 'updated' | 'created'; secret: Secret }
+  | { outcome: 'updated' | 'created'; secret: KubeSecret }
   | { outcome: 'failed'; reason: string };
 
 /** A write that hits a version conflict is retried against the latest version. */
@@ -107,12 +107,12 @@ const MAX_ATTEMPTS = 4;
  * @throws ColonnadeError `unavailable`, `rate_limited` or `unauthorized` for problems with the API server
  */
 export async function writeTarget(client: KubeClient, job: WriteJob): Promise<WriteResult> {
-  const desiredHash = dataHash(job.data);
+  const desiredHash = hashTargetData(job.data);
   let { seen: existing } = job;
   for (let tries = 1; ; tries += 1) {
     if (existing?.hash === desiredHash) return { outcome: 'unchanged' };
     if (existing?.immutable)
-      return { outcome: 'failed', reason: immutableReason(job.namespace, job.secretName) };
+      return { outcome: 'failed', reason: describeImmutableSecret(job.namespace, job.secretName) };
     const keepReason = job.whyKeep?.(existing);
     if (keepReason !== undefined) return { outcome: 'failed', reason: keepReason };
     if (existing === undefined && !job.createIfMissing) return { outcome: 'missing' };
@@ -143,17 +143,17 @@ async function createSecret(
     apiVersion: 'v1',
     kind: 'Secret',
     type: TLS_TYPE,
-    metadata: { name: secretName, namespace, annotations: { [CREATED_FOR]: owner } },
+    metadata: { name: secretName, namespace, annotations: { [CREATED_FOR_ANNOTATION]: owner } },
     data,
   };
-  const secret = await client.request<Secret>('POST', secretPath(namespace), { body });
+  const secret = await client.request<KubeSecret>('POST', secretPath(namespace), { body });
   return { outcome: 'created', secret };
 }
 
 async function patchSecret(client: KubeClient, job: WriteJob, existing: TargetView): Promise<WriteResult> {
   const body = { metadata: { resourceVersion: existing.resourceVersion }, data: job.data };
   const path = secretPath(job.namespace, job.secretName);
-  const secret = await client.request<Secret>('PATCH', path, { body, type: MERGE_PATCH });
+  const secret = await client.request<KubeSecret>('PATCH', path, { body, type: MERGE_PATCH });
   return { outcome: 'updated', secret };
 }
 
@@ -162,8 +162,8 @@ async function fetchTargetView(
   { namespace, secretName }: WriteJob,
 ): Promise<TargetView | undefined> {
   const path = secretPath(namespace, secretName);
-  const secret = await client.request<Secret>('GET', path).catch(undefinedIfNotFound);
-  return secret && viewOf(secret);
+  const secret = await client.request<KubeSecret>('GET', path).catch(undefinedIfNotFound);
+  return secret && toTargetView(secret);
 }
 
 /**
@@ -171,7 +171,7 @@ async function fetchTargetView(
  * Secrets that were created or recreated by others are left alone.
  * @returns whether the Secret was deleted
  */
-export async function deleteOurs(
+export async function deleteOwnedSecret(
   client: KubeClient,
   {
     namespace,

@@ -2,13 +2,13 @@ import { isIP } from 'node:net';
 import { connect } from 'node:tls';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { KubeClient, KubeList, KubeObject } from '../kube/client.ts';
-import { hashOf } from '../rules/certificates.ts';
-import { namesHost, readLeaf } from '../rules/replacement.ts';
-import type { Spec } from '../spec.ts';
-import type { Served, ServedHost } from '../status.ts';
+import { sha256Hex } from '../rules/certificates.ts';
+import { coversHost, parseLeafCertificate } from '../rules/replacement.ts';
+import type { IngressTlsSpec } from '../spec.ts';
+import type { ServedHost, ServedStatus } from '../status.ts';
 
 /** Selects the hosts whose Ingress uses the source Secret or a target Secret in `namespaces`. */
-export type HostCheck = { spec: Spec; namespaces: readonly string[]; expected: string };
+export type HostCheck = { spec: IngressTlsSpec; namespaces: readonly string[]; expected: string };
 
 type Ingress = KubeObject & {
   spec?: {
@@ -26,7 +26,11 @@ const MAX_REPORTED_HOSTS = 100;
 /**
  * Connects to each ingress host and compares its certificate with the source. Failures are returned rather than thrown.
  */
-export async function checkHosts(client: KubeClient, check: HostCheck, stop: AbortSignal): Promise<Served> {
+export async function checkHosts(
+  client: KubeClient,
+  check: HostCheck,
+  stop: AbortSignal,
+): Promise<ServedStatus> {
   const {
     spec: { verify },
     expected,
@@ -129,9 +133,9 @@ async function handshake(
   try {
     await new Promise((resolve, reject) => socket.on('secureConnect', resolve).on('error', reject));
     const { raw } = socket.getPeerCertificate();
-    const isCovered = namesHost(readLeaf(raw) ?? { hosts: [] }, host);
+    const isCovered = coversHost(parseLeafCertificate(raw) ?? { hosts: [] }, host);
     return {
-      fingerprint: hashOf(raw),
+      fingerprint: sha256Hex(raw),
       ...(isCovered ? {} : { error: 'the certificate does not name this host' }),
     };
   } catch (error) {

@@ -1,8 +1,8 @@
-import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
+import { computeBackoffMs, STANDARD_JITTER } from '@colonnade/service-kit/backoff';
 import type { KubeClient } from '../kube/client.ts';
-import { retryOf } from '../nodes/plan-node.ts';
+import { getRetryKey } from '../nodes/plan-node.ts';
 import type { IngressTls } from '../spec.ts';
-import type { Served } from '../status.ts';
+import type { ServedStatus } from '../status.ts';
 import { checkHosts, type HostCheck } from './hosts.ts';
 
 /** Checks ingress hosts in the background, so that an unresponsive host never delays a Secret. */
@@ -10,11 +10,17 @@ export type HostChecker = Disposable & {
   /**
    * Returns the last result for this source and spec, and the delay until the next check. Starts a check if one is due.
    */
-  latest(ingress: IngressTls, check: HostCheck): { served: Served | undefined; againMs: number };
+  latest(ingress: IngressTls, check: HostCheck): { served: ServedStatus | undefined; againMs: number };
   forget(uid: string): void;
 };
 
-type CheckState = { sign: string; served?: Served; dueAtMs: number; tries: number; stop: AbortController };
+type CheckState = {
+  sign: string;
+  served?: ServedStatus;
+  dueAtMs: number;
+  tries: number;
+  stop: AbortController;
+};
 
 /**
  * @param intervalMs the interval between checks. Failed checks are retried sooner, backing off to this interval.
@@ -41,14 +47,14 @@ export function createHostChecker(
       performance.now() +
       (isVerified
         ? intervalMs
-        : backoffMs(state.tries, { firstMs: 1000, maxMs: intervalMs, jitter: JITTER }));
+        : computeBackoffMs(state.tries, { firstMs: 1000, maxMs: intervalMs, jitter: STANDARD_JITTER }));
     onResult(name);
   };
   return {
     forget,
     latest(ingress, check) {
       const { uid, name } = ingress.metadata;
-      const signature = `${check.expected} ${retryOf(ingress)}`;
+      const signature = `${check.expected} ${getRetryKey(ingress)}`;
       if (states.get(uid)?.sign !== signature) forget(uid);
       const state = states.get(uid) ?? { sign: signature, dueAtMs: 0, tries: 0, stop: new AbortController() };
       states.set(uid, state);

@@ -1,7 +1,7 @@
-import type { Status, Verdict } from '../status.ts';
+import type { ConditionVerdict, IngressTlsStatus } from '../status.ts';
 
 /** Computes the `Served` condition. An unreachable host proves nothing, so it makes the condition `Unknown`. */
-export function servedVerdict({ served, source }: Status): Verdict {
+export function evaluateServed({ served, source }: IngressTlsStatus): ConditionVerdict {
   if (served === undefined || served.expected !== source?.fingerprint)
     return { status: 'Unknown', reason: 'NotChecked' };
   const [firstHost] = served.hosts;
@@ -26,7 +26,11 @@ export function servedVerdict({ served, source }: Status): Verdict {
  * Reports `Degraded` once a host has served the wrong certificate for longer than an ingress controller needs to
  * reload.
  */
-export function overdueVerdict(before: Status, served: Verdict, graceSeconds: number): Verdict | undefined {
+export function evaluateServedOverdue(
+  before: IngressTlsStatus,
+  served: ConditionVerdict,
+  graceSeconds: number,
+): ConditionVerdict | undefined {
   const previous = before.conditions?.find(({ type }) => type === 'Served');
   const sinceMs = previous?.status === 'False' ? Date.parse(previous.lastTransitionTime) : Date.now();
   if (served.status !== 'False' || Date.now() - sinceMs < graceSeconds * 1000) return undefined;

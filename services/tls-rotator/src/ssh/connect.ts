@@ -6,8 +6,14 @@ import {
   type ConnectConfig,
   type ServerHostKeyAlgorithm,
 } from 'ssh2';
-import { collect, readSshKey, type Ssh, type SshResult, type SshTarget } from './connection.ts';
-import { checkHostKey, hasOnlyAuthority, pinnedTypes } from './known-hosts.ts';
+import {
+  createOutputCollector,
+  normalizeSshKey,
+  type SshConnection,
+  type SshResult,
+  type SshTarget,
+} from './connection.ts';
+import { checkHostKey, hasOnlyAuthority, listPinnedKeyTypes } from './known-hosts.ts';
 import { connectOpenSsh } from './openssh.ts';
 
 /** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED, from RFC 4254. */
@@ -28,10 +34,10 @@ const ALGORITHMS: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = 
  * @throws ColonnadeError `forbidden` if the host key is not pinned or does not match, `unauthorized` if the node
  * rejects our key, `unprocessable` if our key cannot be read, or `unavailable`
  */
-export async function connectSsh(target: SshTarget): Promise<Ssh> {
+export async function connectSsh(target: SshTarget): Promise<SshConnection> {
   const { host, port, user, knownHosts } = target;
   const endpoint = `${host}:${port}`;
-  const types = pinnedTypes(knownHosts, host, port);
+  const types = listPinnedKeyTypes(knownHosts, host, port);
   const serverHostKey = types.flatMap((type) => ALGORITHMS[type] ?? []);
   if (hasOnlyAuthority(knownHosts, host, port)) return connectOpenSsh(target);
   if (serverHostKey.length === 0) throw createUnpinnedError(target);
@@ -54,7 +60,7 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
     host,
     port,
     username: user,
-    privateKey: readSshKey(target.privateKey),
+    privateKey: normalizeSshKey(target.privateKey),
     readyTimeout: CONNECT_TIMEOUT_MS,
     keepaliveInterval: 5000,
     keepaliveCountMax: 3,
@@ -135,8 +141,8 @@ function runCommand(
   }, timeoutMs);
   client.once('close', onConnectionLost);
   const start = (channel: ClientChannel) => {
-    const stdout = collect();
-    const stderr = collect();
+    const stdout = createOutputCollector();
+    const stderr = createOutputCollector();
     channel.on('data', stdout.keep);
     channel.stderr.on('data', stderr.keep);
     // With no exit code, the command was cut off or killed, so its outcome is unknown.

@@ -12,7 +12,7 @@ export type SshTarget = {
 };
 export type SshResult = { code: number; stdout: string; stderr: string };
 
-export type Ssh = AsyncDisposable & {
+export type SshConnection = AsyncDisposable & {
   /** @throws ColonnadeError `unavailable` if the connection drops or the command times out */
   run(command: string, input: string, timeoutMs: number): Promise<SshResult>;
   /**
@@ -34,7 +34,7 @@ const MAX_OUTPUT_BYTES = 1024 * 1024;
 /**
  * Collects a program's output up to a limit. It is decoded at the end, because a character may be split across chunks.
  */
-export function collect() {
+export function createOutputCollector() {
   const chunks: Buffer[] = [];
   let bytes = 0;
   return {
@@ -51,7 +51,7 @@ export function collect() {
  * and PKCS#8 keys are converted.
  * @throws ColonnadeError `unprocessable` if the key is unreadable, encrypted, or of a type that SSH does not support
  */
-export function readSshKey(text: string): string {
+export function normalizeSshKey(text: string): string {
   if (!/-----BEGIN PRIVATE KEY-----/u.test(text)) return text;
   let key: KeyObject;
   try {

@@ -5,7 +5,13 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import { runTool } from '../../test/pki.ts';
-import { checkHostKey, hostMatches, lookupName, parseKnownHosts, pinnedTypes } from './known-hosts.ts';
+import {
+  checkHostKey,
+  listPinnedKeyTypes,
+  matchesHost,
+  parseKnownHosts,
+  toKnownHostsName,
+} from './known-hosts.ts';
 
 const keygen = 'ssh-keygen';
 
@@ -79,9 +85,9 @@ describe('known_hosts', () => {
         }
         const lines = parseKnownHosts(readFileSync(file, 'utf8'));
         for (const [host, port] of names) {
-          const name = lookupName(host, port);
+          const name = toKnownHostsName(host, port);
           const expected = spawnSync(keygen, ['-F', name, '-f', file]).status === 0;
-          const actual = lines.some((line) => hostMatches(line.hosts, name));
+          const actual = lines.some((line) => matchesHost(line.hosts, name));
           assert.equal(actual, expected, `${field} against ${name}`);
           matchCount += expected ? 1 : 0;
         }
@@ -97,7 +103,7 @@ describe('known_hosts', () => {
     assert.equal(check(text, 'node', 'b'), 'changed');
     assert.equal(check(text, 'node', 'e'), 'changed');
     assert.equal(check(text, 'other', 'a'), 'new');
-    assert.deepEqual(pinnedTypes(parseKnownHosts(text), 'node', 22), ['ssh-ed25519', 'ssh-rsa']);
+    assert.deepEqual(listPinnedKeyTypes(parseKnownHosts(text), 'node', 22), ['ssh-ed25519', 'ssh-rsa']);
   });
 
   test('rejects a revoked key wherever it is listed, without affecting other keys', () => {
@@ -115,7 +121,7 @@ describe('known_hosts', () => {
   test("does not accept a certificate authority's key as a host key", () => {
     const text = `@cert-authority * ${keys.a}\n`;
     assert.equal(check(text, 'node', 'a'), 'new');
-    assert.deepEqual(pinnedTypes(parseKnownHosts(text), 'node', 22), []);
+    assert.deepEqual(listPinnedKeyTypes(parseKnownHosts(text), 'node', 22), []);
   });
 
   test('falls back to a line without a port, unless a line with that port matches', () => {

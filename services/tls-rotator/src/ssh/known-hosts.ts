@@ -48,7 +48,7 @@ function parseLine(line: string): KnownHost | undefined {
 }
 
 /** Formats the entries as a known_hosts file, without comments. */
-export function writeKnownHosts(knownHosts: readonly KnownHost[]): string {
+export function formatKnownHosts(knownHosts: readonly KnownHost[]): string {
   return knownHosts
     .map(({ marker, hosts, type, key }) =>
       [...(marker === 'none' ? [] : [`@${marker}`]), hosts, type, key.toString('base64')].join(' '),
@@ -68,7 +68,7 @@ function readKeyType(key: Buffer): string | undefined {
  * Returns the name that OpenSSH looks up: `host`, or `[host]:port` for a port other than 22. Addresses are normalized,
  * so `127.1` becomes `127.0.0.1`.
  */
-export function lookupName(host: string, port: number): string {
+export function toKnownHostsName(host: string, port: number): string {
   const name = normalizeAddress(host) ?? host.toLowerCase();
   return port === DEFAULT_PORT ? name : `[${name}]:${port}`;
 }
@@ -81,8 +81,8 @@ function normalizeAddress(host: string): string | undefined {
   return url !== null && isIP(url.hostname) === 4 ? url.hostname : undefined;
 }
 
-/** Whether a line's first field matches a name in the format of `lookupName`. */
-export function hostMatches(hosts: string, name: string): boolean {
+/** Whether a line's first field matches a name in the format of `toKnownHostsName`. */
+export function matchesHost(hosts: string, name: string): boolean {
   if (hosts.startsWith('|')) return matchesHashed(hosts, name);
   let isMatch = false;
   for (const pattern of hosts.split(',')) {
@@ -138,14 +138,14 @@ export function checkHostKey(
   knownHosts: readonly KnownHost[],
   { host, port, key }: { host: string; port: number; key: Buffer },
 ): HostKeyVerdict {
-  const verdict = checkUnderName(knownHosts, lookupName(host, port), key);
+  const verdict = checkUnderName(knownHosts, toKnownHostsName(host, port), key);
   if (verdict.ok || verdict.why !== 'new' || port === DEFAULT_PORT) return verdict;
-  const portlessVerdict = checkUnderName(knownHosts, lookupName(host, DEFAULT_PORT), key);
+  const portlessVerdict = checkUnderName(knownHosts, toKnownHostsName(host, DEFAULT_PORT), key);
   return portlessVerdict.ok || portlessVerdict.why === 'revoked' ? portlessVerdict : verdict;
 }
 
 function checkUnderName(knownHosts: readonly KnownHost[], name: string, key: Buffer): HostKeyVerdict {
-  const lines = knownHosts.filter((line) => hostMatches(line.hosts, name));
+  const lines = knownHosts.filter((line) => matchesHost(line.hosts, name));
   const isSameKey = (line: KnownHost) => line.key.equals(key);
   if (lines.some((line) => line.marker === 'revoked' && isSameKey(line)))
     return { ok: false, why: 'revoked' };
@@ -156,8 +156,8 @@ function checkUnderName(knownHosts: readonly KnownHost[], name: string, key: Buf
 
 /** Whether a host is trusted only through a `@cert-authority` line. */
 export function hasOnlyAuthority(knownHosts: readonly KnownHost[], host: string, port: number): boolean {
-  const names = [lookupName(host, port), lookupName(host, DEFAULT_PORT)];
-  const lines = knownHosts.filter((line) => names.some((name) => hostMatches(line.hosts, name)));
+  const names = [toKnownHostsName(host, port), toKnownHostsName(host, DEFAULT_PORT)];
+  const lines = knownHosts.filter((line) => names.some((name) => matchesHost(line.hosts, name)));
   return (
     lines.some((line) => line.marker === 'cert-authority') && lines.every((line) => line.marker !== 'none')
   );
@@ -167,10 +167,10 @@ export function hasOnlyAuthority(knownHosts: readonly KnownHost[], host: string,
  * Returns the key types pinned for a host. Requesting only these makes a host with several keys present one that we can
  * verify.
  */
-export function pinnedTypes(knownHosts: readonly KnownHost[], host: string, port: number): string[] {
-  const names = [lookupName(host, port), lookupName(host, DEFAULT_PORT)];
+export function listPinnedKeyTypes(knownHosts: readonly KnownHost[], host: string, port: number): string[] {
+  const names = [toKnownHostsName(host, port), toKnownHostsName(host, DEFAULT_PORT)];
   for (const name of names) {
-    const lines = knownHosts.filter((line) => line.marker === 'none' && hostMatches(line.hosts, name));
+    const lines = knownHosts.filter((line) => line.marker === 'none' && matchesHost(line.hosts, name));
     if (lines.length > 0) return [...new Set(lines.map((line) => line.type))];
   }
   return [];

@@ -4,8 +4,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Duplex } from 'node:stream';
 import { ColonnadeError } from '@colonnade/contracts';
-import { collect, joinHostPort, readSshKey, type Ssh, type SshResult, type SshTarget } from './connection.ts';
-import { writeKnownHosts } from './known-hosts.ts';
+import {
+  createOutputCollector,
+  joinHostPort,
+  normalizeSshKey,
+  type SshConnection,
+  type SshResult,
+  type SshTarget,
+} from './connection.ts';
+import { formatKnownHosts } from './known-hosts.ts';
 
 const CONNECT_TIMEOUT_MS = 15_000;
 /** The exit code that `ssh` uses for its own errors. */
@@ -40,7 +47,7 @@ const OPTIONS = {
  * @param program the OpenSSH client
  * @throws ColonnadeError as for `connectSsh`, and `forbidden` if OpenSSH is not installed
  */
-export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promise<Ssh> {
+export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promise<SshConnection> {
   const { host, port } = target;
   const endpoint = `${host}:${port}`;
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-ssh-'));
@@ -104,7 +111,7 @@ function startSsh(
 
 async function writeFiles(dir: string, { privateKey, knownHosts }: SshTarget): Promise<void> {
   await chmod(dir, 0o700);
-  const files = { key: readSshKey(privateKey), known_hosts: writeKnownHosts(knownHosts) };
+  const files = { key: normalizeSshKey(privateKey), known_hosts: formatKnownHosts(knownHosts) };
   for (const [name, text] of Object.entries(files))
     await writeFile(path.join(dir, name), text, { mode: 0o600, flag: 'wx' });
 }
@@ -116,7 +123,7 @@ async function waitForLogin(
   { host, user }: SshTarget,
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const stderr = collect();
+  const stderr = createOutputCollector();
   master.stderr.on('data', stderr.keep);
   master.stdout.once('data', () => resolve());
   master.on('close', () => reject(classifyLoginFailure(stderr.text(), endpoint, user)));
@@ -163,7 +170,7 @@ async function runChild(
   child: ChildProcessWithoutNullStreams,
   { input, timeoutMs, where: endpoint, giveUp }: RunOptions,
 ): Promise<SshResult> {
-  const [stdout, stderr] = [collect(), collect()];
+  const [stdout, stderr] = [createOutputCollector(), createOutputCollector()];
   child.stdout.on('data', stdout.keep);
   child.stderr.on('data', stderr.keep);
   let hasTimedOut = false;

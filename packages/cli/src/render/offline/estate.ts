@@ -7,22 +7,28 @@ import {
   type FileRecord,
   type FileScope,
   LIMITS,
-  MERGE_OPTIONS,
+  MERGE_OPTIONS_PILLAR,
   minionEnv,
   readMergeOptions,
 } from '@colonnade/contracts';
-import { PARTIAL_FILE, type Problem } from '@colonnade/estate-files';
+import { type FileProblem, PARTIAL_FILE } from '@colonnade/estate-files';
 import {
+  assertOutlineAllowed,
+  assertValidOutline,
   type CollectionTree,
-  checkSent,
   createCollectionTree,
-  fillFacts,
+  fillRecipeFacts,
   readRecipe,
-  requireOutlinePlace,
 } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
-import { contentOf, markersIn, plainOf, showPath, tagOf } from '@colonnade/value/outline';
-import { refusal } from '../../errors.ts';
+import {
+  describeFieldPath,
+  getMarkerContent,
+  getMarkerTag,
+  listMarkers,
+  outlineToValue,
+} from '@colonnade/value/outline';
+import { refusalError } from '../../errors.ts';
 import { readWorkingTree } from '../../files/folder.ts';
 import { checkFiles } from '../../files/send-files.ts';
 
@@ -31,8 +37,8 @@ export type FilePillar = FileRecordOfKind<'pillar'>;
 
 /** An estate's files, indexed for merging. If there are problems, the other fields must not be used. */
 export type FileEstate = {
-  problems: Problem[];
-  notes: Problem[];
+  problems: FileProblem[];
+  notes: FileProblem[];
   collections: string[];
   tree: CollectionTree;
   /** Sorted by ID, which is the order in which a minion joins them. */
@@ -48,7 +54,7 @@ const OWNER = 'files';
 /** @throws ColonnadeError `misconfigured` unless the folder holds a whole estate */
 export function readFileEstate(folder: string): FileEstate {
   if (existsSync(path.join(folder, PARTIAL_FILE)))
-    throw refusal(
+    throw refusalError(
       `${folder} belongs to a repository that owns only part of the estate, so its pillars would be incomplete. To get the whole estate, run "colonnade pull" with a new folder and no --repository.`,
     );
   const files = checkFiles(folder, readWorkingTree(folder));
@@ -74,11 +80,11 @@ export function readFileEstate(folder: string): FileEstate {
     rules: collections.flatMap(({ id, rule }) => (rule === undefined ? [] : { id, rule })),
     minions: records.filter((record) => record.kind === 'minion'),
     pillars,
-    byScope: Map.groupBy(pillars, ({ scope }) => pillarenvOf(scope)),
+    byScope: Map.groupBy(pillars, ({ scope }) => toPillarenv(scope)),
   };
 }
 
-export function pillarenvOf(scope: FileScope): string {
+export function toPillarenv(scope: FileScope): string {
   if (scope.kind === 'minion') return minionEnv(scope.id, scope.master);
   return scope.kind === 'collection' ? collectionEnv(scope.id, OWNER) : scope.id;
 }
@@ -106,23 +112,23 @@ function findParentProblem({ parent }: FileRecordOfKind<'collection'>, parents: 
 
 function findPillarProblem({ name, form, hidden }: FilePillar): string | undefined {
   try {
-    checkSent(form);
-    const isOutline = hidden || (plainOf(form) === undefined && tagOf(form) !== '!secret');
-    if (isOutline) requireOutlinePlace({ tgtType: 'root', name });
-    if (name === MERGE_OPTIONS) readMergeOptions([form]);
-    for (const foundMarker of markersIn(form)) {
+    assertValidOutline(form);
+    const isOutline = hidden || (outlineToValue(form) === undefined && getMarkerTag(form) !== '!secret');
+    if (isOutline) assertOutlineAllowed({ tgtType: 'root', name });
+    if (name === MERGE_OPTIONS_PILLAR) readMergeOptions([form]);
+    for (const foundMarker of listMarkers(form)) {
       const recipe = foundMarker.tag === '!generate' ? readRecipe(foundMarker) : undefined;
       if (recipe?.type === 'certificate' && recipe.per === undefined) {
-        fillFacts(recipe, undefined);
+        fillRecipeFacts(recipe, undefined);
         if (recipe.names === undefined)
-          return `${showPath(foundMarker.path, name)}: a certificate needs names, or per: minion`;
+          return `${describeFieldPath(foundMarker.path, name)}: a certificate needs names, or per: minion`;
       }
-      if (foundMarker.tag === '!secret' && contentOf(foundMarker.marker) !== null)
-        return `${showPath(foundMarker.path, name)}: a file must not hold a secret; pass test values with --secrets`;
+      if (foundMarker.tag === '!secret' && getMarkerContent(foundMarker.marker) !== null)
+        return `${describeFieldPath(foundMarker.path, name)}: a file must not hold a secret; pass test values with --secrets`;
     }
     return undefined;
   } catch (error) {
     if (!(error instanceof ColonnadeError)) throw error;
-    return `${showPath([], name)}: ${error.message.replace(/^(?:outline|value): /u, '')}`;
+    return `${describeFieldPath([], name)}: ${error.message.replace(/^(?:outline|value): /u, '')}`;
   }
 }

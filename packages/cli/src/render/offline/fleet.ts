@@ -1,21 +1,21 @@
 import { type CollectionRule, type RuleCondition, zMasterId, zMinionId } from '@colonnade/contracts';
-import { BASE_ENV, ruleHolds } from '@colonnade/merge';
-import { compareCodePoints, orderedText, type ValueObject } from '@colonnade/value';
+import { BASE_ENV, matchesRule } from '@colonnade/merge';
+import { compareCodePoints, stringifyOrdered, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
-import { refusal } from '../../errors.ts';
-import { nameSome, suggest } from '../failures.ts';
+import { refusalError } from '../../errors.ts';
+import { formatNameList, formatSuggestion } from '../failures.ts';
 import type { FileEstate } from './estate.ts';
-import type { Grains } from './grains.ts';
+import type { GrainsByMinion } from './grains.ts';
 
 /** `named` holds the explicit memberships, in order. */
-export type Minion = {
+export type FleetMinion = {
   master: string;
   id: string;
   named: readonly string[];
   grains: ValueObject | undefined;
 };
 
-export type Choice = {
+export type FleetSelection = {
   master: string | undefined;
   minion: readonly string[];
   collection: readonly string[];
@@ -23,7 +23,7 @@ export type Choice = {
 };
 
 /** `gaps` describes what the files couldn't tell us, one sentence each. */
-export type Fleet = { master: string; minions: Minion[]; gaps: string[] };
+export type Fleet = { master: string; minions: FleetMinion[]; gaps: string[] };
 
 /** Used if the files name no master, and no pillar depends on which one it is. */
 const DEFAULT_MASTER = 'salt';
@@ -33,7 +33,11 @@ const DEFAULT_MASTER = 'salt';
  * @param grains undefined without --grains
  * @throws ColonnadeError `misconfigured`
  */
-export function chooseFleet(estate: FileEstate, grains: Grains | undefined, selection: Choice): Fleet {
+export function chooseFleet(
+  estate: FileEstate,
+  grains: GrainsByMinion | undefined,
+  selection: FleetSelection,
+): Fleet {
   const warnings: string[] = [];
   const masters = [...new Set(estate.minions.map(({ master }) => master))].sort();
   const master = selection.master ?? findMaster(estate, masters, selection.minion);
@@ -41,11 +45,13 @@ export function chooseFleet(estate: FileEstate, grains: Grains | undefined, sele
   const unknownMasterWarning =
     masters.length === 0 || masters.includes(master)
       ? undefined
-      : `The files have no minions for the master ${master}${suggest(master, masters)}`;
+      : `The files have no minions for the master ${master}${formatSuggestion(master, masters)}`;
   if (unknownMasterWarning !== undefined) warnings.push(unknownMasterWarning);
   for (const id of selection.collection)
     if (!estate.collections.includes(id))
-      throw refusal(`--collection: no file defines the collection ${id}${suggest(id, estate.collections)}`);
+      throw refusalError(
+        `--collection: no file defines the collection ${id}${formatSuggestion(id, estate.collections)}`,
+      );
 
   const minionsWithFiles = new Map(
     estate.minions.filter((minion) => minion.master === master).map((minion) => [minion.id, minion]),
@@ -57,32 +63,34 @@ export function chooseFleet(estate: FileEstate, grains: Grains | undefined, sele
     ? [...new Set(selection.minion)]
     : knownIds.filter((id) => !returnedNoGrains(id));
   if (ids.length === 0)
-    throw refusal(unknownMasterWarning ?? 'The files name no minions. Name them with --minion or --grains.');
+    throw refusalError(
+      unknownMasterWarning ?? 'The files name no minions. Name them with --minion or --grains.',
+    );
   for (const id of ids) checkId(zMinionId, id, hasExplicitMinions ? '--minion' : '--grains');
   const idsWithoutFiles = new Set(ids.filter((id) => !minionsWithFiles.has(id)));
   const otherMastersMinions = estate.minions.filter(({ id }) => idsWithoutFiles.has(id));
   for (const [otherMaster, group] of Map.groupBy(otherMastersMinions, (minion) => minion.master))
     warnings.push(
-      `Rendered as new minions of ${master}, although they have a file under the master ${otherMaster}: ${nameSome(group.map(({ id }) => id))}. Check --master.`,
+      `Rendered as new minions of ${master}, although they have a file under the master ${otherMaster}: ${formatNameList(group.map(({ id }) => id))}. Check --master.`,
     );
   for (const { id } of otherMastersMinions) idsWithoutFiles.delete(id);
   for (const id of selection.minion.filter(
     (minionId) => idsWithoutFiles.has(minionId) && !grains?.has(minionId),
   )) {
     if (/[*?]/u.test(id))
-      throw refusal(`--minion takes an ID, not a pattern such as ${id}. Repeat it for each minion.`);
-    const hint = suggest(id, knownIds);
+      throw refusalError(`--minion takes an ID, not a pattern such as ${id}. Repeat it for each minion.`);
+    const hint = formatSuggestion(id, knownIds);
     if (selection.collection.length === 0 || hint !== '.')
       warnings.push(`The minion ${id} has no file, so it is rendered as a new minion${hint}`);
   }
   const absentIds = selection.minion.filter((id) => grains?.has(id) === false);
   if (grains !== undefined && absentIds.length > 0)
     warnings.push(
-      `The file for --grains has nothing for ${nameSome(absentIds)}, only for ${nameSome([...grains.keys()])}.`,
+      `The file for --grains has nothing for ${formatNameList(absentIds)}, only for ${formatNameList([...grains.keys()])}.`,
     );
   const silentIds = hasExplicitMinions ? [] : knownIds.filter(returnedNoGrains);
   if (silentIds.length > 0)
-    warnings.push(`Left out, because Salt returned no grains for them: ${nameSome(silentIds)}.`);
+    warnings.push(`Left out, because Salt returned no grains for them: ${formatNameList(silentIds)}.`);
   if (!hasExplicitMinions && grains === undefined)
     warnings.push(
       'Only minions with their own pillars or explicit memberships have a file. Add the others with --grains.',
@@ -111,25 +119,25 @@ function findMaster(
   );
   if (owner !== undefined && otherOwner === undefined) return owner;
   if (masters.length > 1)
-    throw refusal(
+    throw refusalError(
       `The files have minions of several masters. Choose one with --master: ${masters.join(', ')}.`,
     );
   if (masters[0] !== undefined) return masters[0];
   const dependsOnMaster =
     rules.some(({ rule }) => listRuleFields(rule).includes('master')) ||
-    pillars.some(({ form }) => orderedText(form).includes('colonnade:master'));
+    pillars.some(({ form }) => stringifyOrdered(form).includes('colonnade:master'));
   if (!dependsOnMaster) return DEFAULT_MASTER;
-  throw refusal(
+  throw refusalError(
     "A rule or a reference depends on the master's ID, but the files name no master. Pass --master.",
   );
 }
 
 function checkId(schema: z.ZodType, id: string, option: string): void {
   const [issue] = schema.safeParse(id).error?.issues ?? [];
-  if (issue !== undefined) throw refusal(`${option}: "${id}" is not valid: ${issue.message}`);
+  if (issue !== undefined) throw refusalError(`${option}: "${id}" is not valid: ${issue.message}`);
 }
 
-function listRuleWarnings({ rules }: FileEstate, minions: readonly Minion[]): string[] {
+function listRuleWarnings({ rules }: FileEstate, minions: readonly FleetMinion[]): string[] {
   const minionsWithoutGrains = minions.filter(({ grains }) => grains === undefined);
   const inventoryRules = rules.filter(({ rule }) =>
     minionsWithoutGrains.some((minion) => needsInventory(rule, minion)),
@@ -140,7 +148,7 @@ function listRuleWarnings({ rules }: FileEstate, minions: readonly Minion[]): st
   const propertyRules = rules.filter(({ rule }) =>
     listRuleFields(rule).some((field) => /^properties\.(?!grains(?:\.|$))/u.test(field)),
   );
-  const formatIds = (records: readonly { id: string }[]) => nameSome(records.map(({ id }) => id));
+  const formatIds = (records: readonly { id: string }[]) => formatNameList(records.map(({ id }) => id));
   const warnings: string[] = [];
   if (undecided.length > 0)
     warnings.push(
@@ -154,9 +162,9 @@ function listRuleWarnings({ rules }: FileEstate, minions: readonly Minion[]): st
 }
 
 /** If the ID and the master don't decide a rule, neither the rule nor its negation holds. */
-function needsInventory(rule: CollectionRule, { master, id }: Minion): boolean {
+function needsInventory(rule: CollectionRule, { master, id }: FleetMinion): boolean {
   const candidate = { master, id, facts: undefined };
-  return !ruleHolds(rule, candidate) && !ruleHolds({ not: rule }, candidate);
+  return !matchesRule(rule, candidate) && !matchesRule({ not: rule }, candidate);
 }
 
 /** @throws ColonnadeError `misconfigured` if a chosen environment has no pillars */
@@ -166,11 +174,13 @@ function listEnvWarnings({ pillars }: FileEstate, selectedEnvs: readonly string[
   ];
   for (const id of selectedEnvs)
     if (!envs.includes(id))
-      throw refusal(`--env: the files have no pillars in the environment ${id}${suggest(id, envs)}`);
+      throw refusalError(
+        `--env: the files have no pillars in the environment ${id}${formatSuggestion(id, envs)}`,
+      );
   const omittedEnvs = envs.filter((id) => id !== BASE_ENV && !selectedEnvs.includes(id));
   if (omittedEnvs.length === 0) return [];
   return [
-    `These environments are left out, because the files don't say which ones the master uses: ${nameSome(omittedEnvs)}. Add one with --env.`,
+    `These environments are left out, because the files don't say which ones the master uses: ${formatNameList(omittedEnvs)}. Add one with --env.`,
   ];
 }
 

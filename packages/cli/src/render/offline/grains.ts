@@ -1,27 +1,27 @@
 import { BlockList, isIP } from 'node:net';
 import { type InventoryFacts, LIMITS } from '@colonnade/contracts';
 import {
-  entriesOf,
   isMapping,
-  orderedText,
+  orderedEntries,
   parseValue,
+  stringifyOrdered,
   type Value,
   ValueError,
   type ValueObject,
 } from '@colonnade/value';
-import { refusal } from '../../errors.ts';
+import { refusalError } from '../../errors.ts';
 import { readTextFile } from '../../terminal/input.ts';
 
 /** Each minion's grains by ID, or undefined for a minion that returned an error instead. */
-export type Grains = ReadonlyMap<string, ValueObject | undefined>;
+export type GrainsByMinion = ReadonlyMap<string, ValueObject | undefined>;
 
 const MAX_FILE_MIB = 256;
 const GRAINS_ADVICE = `Save the output of: salt '*' grains.items --static --out=json`;
 
 /** @throws ColonnadeError `misconfigured` | `too_large` */
-export async function readGrains(file: string): Promise<Grains> {
+export async function readGrains(file: string): Promise<GrainsByMinion> {
   const invalidGrainsError = (reason: string) =>
-    refusal(`${file === '-' ? 'Standard input' : file} ${reason}. ${GRAINS_ADVICE}`);
+    refusalError(`${file === '-' ? 'Standard input' : file} ${reason}. ${GRAINS_ADVICE}`);
   const text = await readTextFile(file, MAX_FILE_MIB);
   let saltOutput: Value;
   try {
@@ -32,7 +32,7 @@ export async function readGrains(file: string): Promise<Grains> {
       throw invalidGrainsError('has several JSON documents, because --static was missing');
     throw invalidGrainsError(text.trim() === '' ? 'is empty' : `is not JSON: ${error.message}`);
   }
-  const entries = isMapping(saltOutput) ? entriesOf(saltOutput) : [];
+  const entries = isMapping(saltOutput) ? orderedEntries(saltOutput) : [];
   if (!entries.some(([, grains]) => isMapping(grains)))
     throw invalidGrainsError('has no grains of any minion');
   if (isMapping(saltOutput) && typeof saltOutput.id === 'string' && 'saltversion' in saltOutput)
@@ -57,7 +57,7 @@ UNREACHABLE.addSubnet('fe80::', 10, 'ipv6');
  * Builds the inventory that a master would send, as `facts_of` does in the Salt module's inventory.py. It keeps all
  * grains, because only the master knows its `inventory_grains`.
  */
-export function inventoryOf(grains: ValueObject): InventoryFacts {
+export function buildInventory(grains: ValueObject): InventoryFacts {
   const getTextGrain = (name: string) => {
     const text = toPythonString(grains[name] || '');
     return SINGLE_LINE.test(text) ? text : undefined;
@@ -85,7 +85,7 @@ export function inventoryOf(grains: ValueObject): InventoryFacts {
 /** Formats a scalar as Python's `str` does. */
 function toPythonString(value: Value): string {
   if (typeof value === 'boolean') return value ? 'True' : 'False';
-  return typeof value === 'string' ? value : orderedText(value);
+  return typeof value === 'string' ? value : stringifyOrdered(value);
 }
 
 function isReachable(address: string): boolean {

@@ -1,20 +1,20 @@
 import path from 'node:path';
-import { ColonnadeError, quantity } from '@colonnade/contracts';
-import type { Problem } from '@colonnade/estate-files';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
+import type { FileProblem } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
-import { EXIT, refusal } from '../../errors.ts';
+import { EXIT, refusalError } from '../../errors.ts';
 import type { Session } from '../../session.ts';
 import { createProgress } from '../../terminal/output.ts';
-import { describeFailures, type Failure, MOST_SHOWN, nameSome } from '../failures.ts';
+import { describeFailures, formatNameList, MAX_PROBLEMS_SHOWN, type MergeFailure } from '../failures.ts';
 import type { RenderedMinion } from '../sls.ts';
-import { writeTree } from '../tree.ts';
-import { type Compiler, createCompiler } from './compile.ts';
+import { writePillarTree } from '../tree.ts';
+import { createPillarCompiler, type PillarCompiler } from './compile.ts';
 import { readFileEstate } from './estate.ts';
-import { type Choice, chooseFleet, type Fleet } from './fleet.ts';
+import { chooseFleet, type Fleet, type FleetSelection } from './fleet.ts';
 import { readGrains } from './grains.ts';
 import { readTestValues } from './test-values.ts';
 
-type Options = Choice & {
+type Options = FleetSelection & {
   out: string;
   grains: string | undefined;
   secrets: string | undefined;
@@ -33,18 +33,18 @@ export async function renderOffline(
   const relative = path.relative(folder, options.out);
   // A leading dot means a parent folder, or a hidden one that the estate's commands skip.
   if (!relative.startsWith('.') && !path.isAbsolute(relative))
-    throw refusal(
+    throw refusalError(
       `--out must be outside ${folder}, because "plan" and "apply" refuse SLS files among an estate's files.`,
     );
-  const printFindings = (findings: readonly Problem[]) => {
-    for (const { file, line, reason } of findings.slice(0, MOST_SHOWN))
+  const printFindings = (findings: readonly FileProblem[]) => {
+    for (const { file, line, reason } of findings.slice(0, MAX_PROBLEMS_SHOWN))
       out.note(`${path.join(folder, file)}${line === undefined ? '' : `:${line}`}: ${reason}`);
   };
   const estate = readFileEstate(folder);
   if (estate.problems.length > 0) {
     printFindings(estate.problems);
-    throw refusal(
-      `Nothing was written, because the files have ${quantity(estate.problems.length, 'error')}.`,
+    throw refusalError(
+      `Nothing was written, because the files have ${formatQuantity(estate.problems.length, 'error')}.`,
     );
   }
   printFindings(estate.notes);
@@ -54,8 +54,8 @@ export async function renderOffline(
     options.secrets === undefined ? () => undefined : await readTestValues(options.secrets, estate.pillars);
   for (const warning of fleet.gaps) out.note(`warning: ${warning}`);
 
-  const compiler = createCompiler(estate, options.env, getTestValue);
-  const count = await writeTree(options.out, compileAll(fleet, compiler, options, out.note), {
+  const compiler = createPillarCompiler(estate, options.env, getTestValue);
+  const count = await writePillarTree(options.out, compileAll(fleet, compiler, options, out.note), {
     signal,
     note: out.note,
   });
@@ -74,7 +74,7 @@ export async function renderOffline(
   };
   await (json
     ? out.json(fromPlain(result))
-    : out.line(`Wrote the pillars of ${quantity(count, 'minion')} to ${options.out}.`));
+    : out.line(`Wrote the pillars of ${formatQuantity(count, 'minion')} to ${options.out}.`));
   return EXIT.ok;
 }
 
@@ -84,11 +84,11 @@ export async function renderOffline(
  */
 function* compileAll(
   { master, minions }: Fleet,
-  { compile }: Compiler,
+  { compile }: PillarCompiler,
   { listsCollections }: Options,
   note: (text: string) => void,
 ): Generator<RenderedMinion> {
-  const failures: Failure[] = [];
+  const failures: MergeFailure[] = [];
   {
     using progress = createProgress();
     for (const [index, minion] of minions.entries()) {
@@ -113,6 +113,6 @@ function* compileAll(
   for (const line of describeFailures(failures)) note(line);
   throw new ColonnadeError(
     'value_invalid',
-    `Nothing was written, because the merge fails for ${nameSome(failures.map(({ id }) => id))}. Fix the cause, or choose other minions with --minion.`,
+    `Nothing was written, because the merge fails for ${formatNameList(failures.map(({ id }) => id))}. Fix the cause, or choose other minions with --minion.`,
   );
 }

@@ -1,22 +1,22 @@
 import { hash } from 'node:crypto';
 import { ENC_MARKER, GENERATED_PARTS, joinOutline, type Recipe } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { type Facts, fillFacts, readRecipe } from '@colonnade/merge';
-import { objectOf, type Value, type ValueObject } from '@colonnade/value';
+import { fillRecipeFacts, type MinionFacts, readRecipe } from '@colonnade/merge';
+import { toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import {
-  contentOf,
+  buildGenerateMarker,
+  createMarker,
   type FoundMarker,
+  formatReference,
+  getMarkerContent,
+  getMarkerTag,
+  getRecipe,
   mapMarkers,
-  markerOf,
-  plainOf,
-  recipeOf,
-  type Step,
-  tagOf,
-  withState,
-  writeReference,
+  outlineToValue,
+  type PathStep,
 } from '@colonnade/value/outline';
-import { type FilePillar, pillarenvOf } from './estate.ts';
-import type { TestValues } from './test-values.ts';
+import { type FilePillar, toPillarenv } from './estate.ts';
+import type { TestValueLookup } from './test-values.ts';
 import { fakeCertificate, fakePassword, fakeSshKey } from './throwaway.ts';
 
 /** A pillar as the merger would read it from the store, along with what crypto-kms would decrypt. */
@@ -29,15 +29,15 @@ export type StoredPillar = PillarRecord & {
   isPerMinion: boolean;
 };
 
-const ENCRYPTED = objectOf([[ENC_MARKER, null]]);
+const ENCRYPTED = toOrderedObject([[ENC_MARKER, null]]);
 
 /** Converts a pillar from its file form, with a test value or a stand-in for each secret. */
-export function storedForm(
+export function toStoredPillar(
   { scope, name, form, hidden }: FilePillar,
-  facts: Facts,
-  getTestValue: TestValues,
+  facts: MinionFacts,
+  getTestValue: TestValueLookup,
 ): StoredPillar {
-  const pillarenv = pillarenvOf(scope);
+  const pillarenv = toPillarenv(scope);
   const pid = `${pillarenv} ${name}`;
   const stored: StoredPillar = {
     pid,
@@ -56,31 +56,31 @@ export function storedForm(
     guessed: [],
     isPerMinion: false,
   };
-  const plain = hidden ? undefined : plainOf(form);
+  const plain = hidden ? undefined : outlineToValue(form);
   if (plain !== undefined) return { ...stored, value: plain, isSecret: false };
-  if (!hidden && tagOf(form) === '!secret') {
+  if (!hidden && getMarkerTag(form) === '!secret') {
     const testValue = getTestValue(name, []);
-    const plaintext = testValue === undefined ? undefined : plainOf(testValue);
+    const plaintext = testValue === undefined ? undefined : outlineToValue(testValue);
     // A value that JSON can't express has to be a secret field.
     if (testValue === undefined || plaintext !== undefined) return { ...stored, plaintext };
   }
 
-  const fields = objectOf([]);
-  const getSeed = (path: readonly Step[]) => `${pillarenv} ${writeReference(name, path)}`;
-  const seal = (path: readonly Step[], value: Value, id = hash('sha256', getSeed(path)).slice(0, 12)) => {
+  const fields = toOrderedObject([]);
+  const getSeed = (path: readonly PathStep[]) => `${pillarenv} ${formatReference(name, path)}`;
+  const seal = (path: readonly PathStep[], value: Value, id = hash('sha256', getSeed(path)).slice(0, 12)) => {
     fields[id] = value;
-    return markerOf('!sealed', id);
+    return createMarker('!sealed', id);
   };
   const generate = (foundMarker: FoundMarker): ValueObject => {
     const recipe = readRecipe(foundMarker);
     const isPerMinion = recipe.per === 'minion';
     stored.isPerMinion ||= isPerMinion;
     const seed = `${getSeed(foundMarker.path)}${isPerMinion ? ` ${facts.master}/${facts.minion}` : ''}`;
-    const standIn = fakeGenerated(fillFacts(recipe, facts), seed, facts);
+    const standIn = fakeGenerated(fillRecipeFacts(recipe, facts), seed, facts);
     const secrecy: Record<string, string> = GENERATED_PARTS[recipe.type as keyof typeof GENERATED_PARTS];
-    const buildValue = (path: readonly Step[]): Value => {
+    const buildValue = (path: readonly PathStep[]): Value => {
       if (typeof standIn === 'string') return seal(path, getTestValue(name, path) ?? standIn);
-      return objectOf(
+      return toOrderedObject(
         Object.entries(standIn).map(([part, fake]) => {
           const value = getTestValue(name, [...path, part]) ?? fake;
           return [part, secrecy[part] === 'private' ? seal([...path, part], value) : value];
@@ -94,22 +94,26 @@ export function storedForm(
         }
       : { current: buildValue(foundMarker.path) };
     // Without an ID in its state, even a recipe with `per: minion` stores its value inline.
-    return withState(recipeOf(foundMarker.marker), state);
+    return buildGenerateMarker(getRecipe(foundMarker.marker), state);
   };
   const value = mapMarkers(form, (foundMarker) => {
     const { tag, marker, path } = foundMarker;
     if (tag === '!generate') return generate(foundMarker);
     if (tag !== '!secret' && tag !== '!sealed') return marker;
     const field = getTestValue(name, path);
-    if (field === undefined) stored.guessed.push(writeReference(name, path));
+    if (field === undefined) stored.guessed.push(formatReference(name, path));
     // A secret in a list has an ID, which keeps its stand-in the same when the list is reordered.
-    const id = tag === '!sealed' ? (contentOf(marker) as string) : undefined;
+    const id = tag === '!sealed' ? (getMarkerContent(marker) as string) : undefined;
     return seal(path, field === undefined ? fakePassword(id ?? getSeed(path)) : field, id);
   });
   return { ...stored, value: joinOutline(ENCRYPTED, { value, hidden }), plaintext: fields };
 }
 
-function fakeGenerated(recipe: Recipe, seed: string, { minion }: Facts): string | Record<string, string> {
+function fakeGenerated(
+  recipe: Recipe,
+  seed: string,
+  { minion }: MinionFacts,
+): string | Record<string, string> {
   if (recipe.type === 'password') return fakePassword(seed, recipe.length);
   if (recipe.type === 'ssh-key') return fakeSshKey(seed);
   return fakeCertificate(seed, recipe.ca, [...new Set(recipe.names ?? [minion])]);

@@ -1,53 +1,60 @@
 import { GENERATED_PARTS } from '@colonnade/contracts';
-import { entriesOf, isMapping, objectOf, type Value, ValueError, type ValueObject } from '@colonnade/value';
 import {
-  contentOf,
+  isMapping,
+  orderedEntries,
+  toOrderedObject,
+  type Value,
+  ValueError,
+  type ValueObject,
+} from '@colonnade/value';
+import {
+  decodeOutlineKey,
+  encodeOutlineKey,
   findField,
+  formatReference,
+  getMarkerContent,
+  getMarkerTag,
+  getRecipe,
   isMarker,
   isScalarTag,
+  listMarkers,
   mapMarkers,
-  markersIn,
-  outlineOf,
+  type PathStep,
   parseReference,
-  readKey,
-  recipeOf,
-  type Step,
   setField,
-  tagOf,
-  writeKey,
-  writeReference,
+  valueToOutline,
 } from '@colonnade/value/outline';
-import { refusal } from '../../errors.ts';
+import { refusalError } from '../../errors.ts';
 import { readTaggedDocument, readTextFile } from '../../terminal/input.ts';
-import { nameSome, suggest } from '../failures.ts';
+import { formatNameList, formatSuggestion } from '../failures.ts';
 import type { FilePillar } from './estate.ts';
 
 /** Looks up the value from --secrets for a path in a pillar, as an outline. */
-export type TestValues = (name: string, path: readonly Step[]) => Value | undefined;
+export type TestValueLookup = (name: string, path: readonly PathStep[]) => Value | undefined;
 
 /**
  * Reads the file for --secrets. Its keys are paths, and a nested mapping continues the path.
  * @throws ColonnadeError `misconfigured` if a path is not that of a secret | `value_invalid`
  */
-export async function readTestValues(file: string, pillars: readonly FilePillar[]): Promise<TestValues> {
+export async function readTestValues(file: string, pillars: readonly FilePillar[]): Promise<TestValueLookup> {
   const { value, isOutline } = await readTaggedDocument(file, await readTextFile(file));
-  const document = (isOutline ? value : outlineOf(value)) ?? objectOf([]);
+  const document = (isOutline ? value : valueToOutline(value)) ?? toOrderedObject([]);
   if (!isMapping(document) || isMarker(document))
-    throw refusal(`${file} must be a mapping of paths to values, such as "postgres:password: test".`);
+    throw refusalError(`${file} must be a mapping of paths to values, such as "postgres:password: test".`);
   const byName = new Map<string, Value>();
-  for (const [key, rawValue] of entriesOf(document)) {
-    const path = String(readKey(key));
+  for (const [key, rawValue] of orderedEntries(document)) {
+    const path = String(decodeOutlineKey(key));
     const field = mapMarkers(rawValue, ({ tag, marker }) => {
-      if (tag === '!secret') return contentOf(marker);
+      if (tag === '!secret') return getMarkerContent(marker);
       if (isScalarTag(tag)) return marker;
-      throw refusal(`${file}: ${path} has the tag ${tag}, but test values must be written out.`);
+      throw refusalError(`${file}: ${path} has the tag ${tag}, but test values must be written out.`);
     });
     try {
       const { name, keys } = parseReference(path);
-      byName.set(name, setField(byName.get(name) ?? objectOf([]), keys, field));
+      byName.set(name, setField(byName.get(name) ?? toOrderedObject([]), keys, field));
     } catch (error) {
       if (!(error instanceof ValueError)) throw error;
-      throw refusal(`${file}: ${path} cannot be set: ${error.message}.`);
+      throw refusalError(`${file}: ${path} cannot be set: ${error.message}.`);
     }
   }
   const secretPaths = new Set(pillars.flatMap(listSecretPaths));
@@ -56,16 +63,16 @@ export async function readTestValues(file: string, pillars: readonly FilePillar[
     if (strayPath === undefined) continue;
     const nestedPaths = [...secretPaths].filter((secretPath) => secretPath.startsWith(`${strayPath}:`));
     if (nestedPaths.length > 0)
-      throw refusal(
-        `${file}: ${strayPath} is not a single secret. Set those inside it: ${nameSome(nestedPaths)}.`,
+      throw refusalError(
+        `${file}: ${strayPath} is not a single secret. Set those inside it: ${formatNameList(nestedPaths)}.`,
       );
-    throw refusal(
-      `${file}: the estate's files have no secret at ${strayPath}${suggest(strayPath, [...secretPaths])}`,
+    throw refusalError(
+      `${file}: the estate's files have no secret at ${strayPath}${formatSuggestion(strayPath, [...secretPaths])}`,
     );
   }
   return (name, path) => {
     const testValue = byName.get(name);
-    const keys = path.map((step) => (typeof step === 'number' ? writeKey(BigInt(step)) : step));
+    const keys = path.map((step) => (typeof step === 'number' ? encodeOutlineKey(BigInt(step)) : step));
     const fieldValue = testValue === undefined ? undefined : findField(testValue, keys)?.value;
     // A field holds a scalar, so a mapping at its path is meant for the secrets that another scope has below it.
     return path.length > 0 && isContainer(fieldValue) ? undefined : fieldValue;
@@ -73,20 +80,20 @@ export async function readTestValues(file: string, pillars: readonly FilePillar[
 }
 
 function isContainer(value: Value | undefined): value is Value[] | ValueObject {
-  return typeof value === 'object' && value !== null && tagOf(value) === undefined;
+  return typeof value === 'object' && value !== null && getMarkerTag(value) === undefined;
 }
 
 /** Lists a pillar's secrets, and each part of its generated values that a minion receives. */
 function listSecretPaths({ name, form }: FilePillar): string[] {
-  return markersIn(form).flatMap(({ tag, marker, path }) => {
-    if (tag === '!secret' || tag === '!sealed') return writeReference(name, path);
+  return listMarkers(form).flatMap(({ tag, marker, path }) => {
+    if (tag === '!secret' || tag === '!sealed') return formatReference(name, path);
     if (tag !== '!generate') return [];
-    const { type, previous } = recipeOf(marker);
+    const { type, previous } = getRecipe(marker);
     const parts = GENERATED_PARTS[type as keyof typeof GENERATED_PARTS];
     const versionPaths = previous === true ? [['current'], ['previous']] : [[]];
     const partPaths = parts === undefined ? [[]] : Object.keys(parts).map((part) => [part]);
     return versionPaths.flatMap((versionPath) =>
-      partPaths.map((partPath) => writeReference(name, [...path, ...versionPath, ...partPath])),
+      partPaths.map((partPath) => formatReference(name, [...path, ...versionPath, ...partPath])),
     );
   });
 }
@@ -94,14 +101,14 @@ function listSecretPaths({ name, form }: FilePillar): string[] {
 /** Finds a supplied value that is neither a secret nor inside one, which is probably a typo. */
 function findStrayPath(
   name: string,
-  path: readonly Step[],
+  path: readonly PathStep[],
   value: Value,
   secretPaths: ReadonlySet<string>,
 ): string | undefined {
-  const reference = writeReference(name, path);
+  const reference = formatReference(name, path);
   if (secretPaths.has(reference)) return undefined;
   if (!isContainer(value)) return reference;
-  const members: [Step, Value][] = Array.isArray(value) ? [...value.entries()] : entriesOf(value);
+  const members: [PathStep, Value][] = Array.isArray(value) ? [...value.entries()] : orderedEntries(value);
   return members
     .map(([step, member]) => findStrayPath(name, [...path, step], member, secretPaths))
     .find(Boolean);

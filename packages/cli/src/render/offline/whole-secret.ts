@@ -1,19 +1,19 @@
 import { isWholeSecret, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { LayeredKey } from '@colonnade/merge';
-import { isMapping, objectOf, type Value } from '@colonnade/value';
+import { isMapping, toOrderedObject, type Value } from '@colonnade/value';
 import {
+  decodeOutlineKey,
+  encodeOutlineKey,
   findField,
+  formatReference,
   isMarker,
-  markersIn,
-  outlineOf,
-  plainOf,
-  type Reference,
-  readKey,
-  referencesOf,
+  listMarkerReferences,
+  listMarkers,
+  outlineToValue,
+  type PillarReference,
   setField,
-  writeKey,
-  writeReference,
+  valueToOutline,
 } from '@colonnade/value/outline';
 import { fakePassword } from './throwaway.ts';
 
@@ -30,32 +30,34 @@ export function fakeWholeSecret(
 ): Value {
   const otherLayers = layers
     .filter((layer) => !isWholeSecret(layer))
-    .map(({ value }) => readOutline(value)?.value ?? outlineOf(value));
+    .map(({ value }) => readOutline(value)?.value ?? valueToOutline(value));
   const paths = keys
     .flatMap((key) => key.layers.flatMap(listRecordReferences))
     .filter((reference) => reference.name === name && reference.keys.length > 0)
     .map((reference) => reference.keys)
     .sort((a, b) => b.length - a.length);
-  let shape: Value = objectOf([]);
+  let shape: Value = toOrderedObject([]);
   for (const path of paths) {
     if ([shape, ...otherLayers].some((value) => findField(value, path) !== undefined)) continue;
     // A whole secret is JSON, so its keys are strings.
-    const steps = path.map((key) => writeKey(String(readKey(key))));
-    shape = setField(shape, steps, fakePassword(`${secret.pillarenv} ${writeReference(name, path)}`));
+    const steps = path.map((key) => encodeOutlineKey(String(decodeOutlineKey(key))));
+    shape = setField(shape, steps, fakePassword(`${secret.pillarenv} ${formatReference(name, path)}`));
   }
   if (paths.length > 0 || otherLayers.some((value) => isMapping(value) && !isMarker(value)))
-    return plainOf(shape) ?? null;
+    return outlineToValue(shape) ?? null;
   if (strategy !== 'deep' && otherLayers.some(Array.isArray)) return [];
   return fakePassword(secret.pid);
 }
 
-const referenceCache = new WeakMap<PillarRecord, readonly Reference[]>();
+const referenceCache = new WeakMap<PillarRecord, readonly PillarReference[]>();
 
-function listRecordReferences(record: PillarRecord): readonly Reference[] {
+function listRecordReferences(record: PillarRecord): readonly PillarReference[] {
   if (!record.isSecret) return [];
   const references =
     referenceCache.get(record) ??
-    markersIn(readOutline(record.value)?.value ?? null).flatMap(({ marker }) => referencesOf(marker));
+    listMarkers(readOutline(record.value)?.value ?? null).flatMap(({ marker }) =>
+      listMarkerReferences(marker),
+    );
   referenceCache.set(record, references);
   return references;
 }

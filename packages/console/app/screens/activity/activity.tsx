@@ -1,15 +1,15 @@
 import { useEffect, useState } from 'preact/hooks';
-import { seesEstate } from '../../api/client.ts';
+import { canReadEstate } from '../../api/client.ts';
 import { latestClock } from '../../api/live.ts';
 import { refresh, useLoad, usePages } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
-import { address, setQuery } from '../../lib/address.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
+import { route, setQuery } from '../../lib/address.ts';
 import { formatDate, fromLocalInput, toLocalInput } from '../../lib/format.ts';
-import { Button, Chip, News } from '../../parts/controls.tsx';
+import { Button, Chip, UpdatesButton } from '../../parts/controls.tsx';
 import { Await } from '../../parts/states.tsx';
 import { Tabs } from '../../parts/tabs.tsx';
-import { type EntryFilter, readEntries } from './entries.ts';
-import type { Entry } from './entry.ts';
+import { type EntryFilter, readActivityEntries } from './entries.ts';
+import type { ActivityEntry } from './entry.ts';
 import { EntryLine } from './entry-line.tsx';
 
 /**
@@ -32,9 +32,12 @@ const AUDIT_VIEWS = {
 
 /** The Activity screen. New entries appear only when the user asks for them. */
 export function Activity() {
-  const { show, user, name, cluster, since, until } = address.value.query;
+  const { show, user, name, cluster, since, until } = route.value.query;
   const filter = { show, user, name, cluster, since, until };
-  const loaded = usePages((cursor, signal) => readEntries(filter, cursor, signal), Object.values(filter));
+  const loaded = usePages(
+    (cursor, signal) => readActivityEntries(filter, cursor, signal),
+    Object.values(filter),
+  );
   const newCount = useNewEntryCount(filter, loaded.isStale ? undefined : loaded.data);
   const hasFilters = show !== 'hooks' && show !== 'generations';
   const isFiltered = Boolean(user || name || cluster || since || until);
@@ -60,12 +63,12 @@ export function Activity() {
           </button>
         )}
         <Tabs label="Kinds of activity" current={show}>
-          <Chip label={mayEverywhere('audit:read') ? 'Notable' : 'Changes'} />
-          {mayEverywhere('audit:read') &&
+          <Chip label={hasGlobalPermission('audit:read') ? 'Notable' : 'Changes'} />
+          {hasGlobalPermission('audit:read') &&
             Object.entries(AUDIT_VIEWS).map(([id, label]) => <Chip key={id} id={id} label={label} />)}
           <Chip id="deleted" label="Deleted pillars" />
-          {seesEstate() && <Chip id="hooks" label="Hooks" />}
-          {seesEstate() && <Chip id="generations" label="Generations" />}
+          {canReadEstate() && <Chip id="hooks" label="Hooks" />}
+          {canReadEstate() && <Chip id="generations" label="Generations" />}
         </Tabs>
       </div>
       <div class="stream">
@@ -75,14 +78,14 @@ export function Activity() {
             {(entries) => <EntriesByDay entries={entries} more={loaded.more} isFiltered={isFiltered} />}
           </Await>
         </div>
-        <News text={newCount > 0 && `Show ${newCount} new`} onShow={showNewEntries} />
+        <UpdatesButton text={newCount > 0 && `Show ${newCount} new`} onShow={showNewEntries} />
       </div>
     </div>
   );
 }
 
 /** Counts the entries that have arrived since the list was loaded. */
-function useNewEntryCount(filter: EntryFilter, shownEntries: Entry[] | undefined): number {
+function useNewEntryCount(filter: EntryFilter, shownEntries: ActivityEntry[] | undefined): number {
   const [settledClock, setSettledClock] = useState(latestClock.value);
   useEffect(() => {
     const timer = setTimeout(() => setSettledClock(latestClock.value), FAST_POLL_DURATION_MS);
@@ -97,7 +100,12 @@ function useNewEntryCount(filter: EntryFilter, shownEntries: Entry[] | undefined
   const { data, isStale } = useLoad(
     (signal) =>
       isWatched
-        ? readEntries({ ...filter, since: shownEntries[0]?.at ?? filter.since }, undefined, signal, true)
+        ? readActivityEntries(
+            { ...filter, since: shownEntries[0]?.at ?? filter.since },
+            undefined,
+            signal,
+            true,
+          )
         : undefined,
     [shownEntries],
     settledClock === latestClock.value ? IDLE_POLL_MS : FAST_POLL_MS,
@@ -142,12 +150,12 @@ function Filters(filter: EntryFilter) {
     <div class="filters">
       {renderTextFilter('user', 'User')}
       {renderTextFilter('name', 'Pillar or object')}
-      {mayEverywhere('audit:read') &&
+      {hasGlobalPermission('audit:read') &&
         filter.show !== 'pillars' &&
         renderTextFilter('cluster', 'Kubernetes cluster')}
       {renderTimeFilter('since', 'From')}
       {renderTimeFilter('until', 'Until')}
-      {!mayEverywhere('audit:read') && (
+      {!hasGlobalPermission('audit:read') && (
         <p>
           Your role does not cover the audit log, so this list shows only the last change to each pillar, for
           up to 500 pillars (5,000 with per-minion values). It covers one day unless you choose a different
@@ -163,7 +171,7 @@ function EntriesByDay({
   more,
   isFiltered,
 }: {
-  entries: Entry[];
+  entries: ActivityEntry[];
   more?: () => void;
   isFiltered: boolean;
 }) {

@@ -1,18 +1,18 @@
-import { describeAction, withoutProposalId } from '@colonnade/api-client/audit-sentences';
-import type { Request } from '@colonnade/api-client/operations';
+import { describeAuditAction, withoutProposalId } from '@colonnade/api-client/audit-sentences';
+import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { AuditEntry, PillarView } from '@colonnade/contracts';
 import { isGeneratedName } from '@colonnade/value/outline';
-import { call, hasStatus, type Item } from '../../api/client.ts';
-import { PAGE_ROWS, readPages } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
-import { ifMissing, touches } from '../../api/safeguards.ts';
+import { callApi, hasStatus, type ListItem } from '../../api/client.ts';
+import { PAGE_SIZE, readPages } from '../../api/load.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
+import { ignoreNotFound, proposalAffects } from '../../api/safeguards.ts';
 import { linkTo } from '../../lib/address.ts';
-import { DAY_MS, formatCount, formatExact } from '../../lib/format.ts';
+import { DAY_MS, formatCount, formatDateTime } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { linkToView } from '../system/views.ts';
-import type { Entry } from './entry.ts';
-import { groupGenerated } from './generated.ts';
-import { verbOfPillar } from './wording.ts';
+import type { ActivityEntry } from './entry.ts';
+import { groupGeneratedEntries } from './generated.ts';
+import { getLastWriteVerb } from './wording.ts';
 
 const ENTRY_PAGE_SIZE = '50';
 const MAX_PILLARS = 500;
@@ -28,7 +28,7 @@ const HOOK_RUN_LABELS = {
 } as const;
 
 export type EntryFilter = Partial<Record<'show' | 'user' | 'name' | 'cluster' | 'since' | 'until', string>>;
-type Page = { items: Entry[]; next_cursor: string | null };
+type Page = { items: ActivityEntry[]; next_cursor: string | null };
 
 /**
  * Reads one page of entries, newest first. A user who may not read the audit log gets the last change to each pillar
@@ -36,21 +36,22 @@ type Page = { items: Entry[]; next_cursor: string | null };
  * @param isPoll skips deleted pillars in that fallback, because finding them reads the whole history
  * @throws ApiError
  */
-export async function readEntries(
+export async function readActivityEntries(
   { show, ...filter }: EntryFilter,
   cursor?: string,
   signal?: AbortSignal,
   isPoll = false,
 ): Promise<Page> {
   const query = { cursor, limit: ENTRY_PAGE_SIZE };
-  if (show === 'hooks') return mapPage(await call('GET /hooks/runs', { query, signal }), fromHookRun);
+  if (show === 'hooks') return mapPage(await callApi('GET /hooks/runs', { query, signal }), fromHookRun);
   if (show === 'generations')
-    return mapPage(await call('GET /generations', { query, signal }), fromGeneration);
+    return mapPage(await callApi('GET /generations', { query, signal }), fromGeneration);
   if (show === 'deleted') return await readDeleted(filter.name, signal);
-  if (show === 'pillars' || !mayEverywhere('audit:read')) return await readPillars(filter, isPoll, signal);
+  if (show === 'pillars' || !hasGlobalPermission('audit:read'))
+    return await readPillars(filter, isPoll, signal);
   const kind = show === 'all' ? undefined : (KINDS.find((candidate) => candidate === show) ?? 'notable');
   const fetchAudit = (extraQuery: { notes?: 'show'; routine?: 'omit' }) =>
-    call('GET /audit', { query: { ...filter, ...query, kind, ...extraQuery }, signal });
+    callApi('GET /audit', { query: { ...filter, ...query, kind, ...extraQuery }, signal });
   // During an upgrade, an older process rejects the parameters that it doesn't know.
   const retryWith = (extraQuery: { notes?: 'show' }) => (error: unknown) =>
     hasStatus(error, 400) || hasStatus(error, 422) ? fetchAudit(extraQuery) : Promise.reject(error);
@@ -72,8 +73,8 @@ function buildWarningEntries(
   }: { unverified: number; complete_until?: string | undefined; missing_files?: number | undefined },
   at: string,
   cursor: string | undefined,
-): Entry[] {
-  const buildRow = (id: string, message: string, object: string): Entry[] => [
+): ActivityEntry[] {
+  const buildRow = (id: string, message: string, object: string): ActivityEntry[] => [
     { id, at, kind: 'failed', user: 'audit-sink', deed: `${message}. Run`, object, details: {} },
   ];
   const skipped = `skipped ${formatCount(unverified, 'line')} that failed the hash chain check`;
@@ -81,7 +82,7 @@ function buildWarningEntries(
     ...(completeUntil
       ? buildRow(
           'behind',
-          `is behind, so requests after ${formatExact(completeUntil)} may be missing`,
+          `is behind, so requests after ${formatDateTime(completeUntil)} may be missing`,
           'colonnade health',
         )
       : []),
@@ -107,7 +108,7 @@ function omitDuplicateApplies(records: readonly AuditEntry[]): AuditEntry[] {
 
 function mapPage<T>(
   { items, next_cursor }: { items: T[]; next_cursor: string | null },
-  toEntry: (item: T) => Entry,
+  toEntry: (item: T) => ActivityEntry,
 ): Page {
   return { items: items.map(toEntry), next_cursor };
 }
@@ -118,7 +119,7 @@ function mapPage<T>(
  */
 async function readDeleted(name: string | undefined, signal?: AbortSignal): Promise<Page> {
   const deletedPillars = await readPages(
-    (cursor) => call('GET /history/deleted', { query: { name, cursor, limit: PAGE_ROWS }, signal }),
+    (cursor) => callApi('GET /history/deleted', { query: { name, cursor, limit: PAGE_SIZE }, signal }),
     MAX_PILLARS,
   );
   const items = deletedPillars
@@ -144,35 +145,37 @@ async function readPillars(
     isPoll ? undefined : readEmergencies(signal),
   ]);
   const [fromMs, toMs] = [Date.parse(body.since), until ? Date.parse(until) : Number.POSITIVE_INFINITY];
-  const matchesFilter = (entry: Entry) =>
+  const matchesFilter = (entry: ActivityEntry) =>
     (!user || entry.user === user) && Date.parse(entry.at) >= fromMs && Date.parse(entry.at) < toMs;
   const items = [
     ...pillars
       .sort((a, b) => b.clock - a.clock)
       .map((pillar) => ({
         ...fromPillar(pillar),
-        mayBeEmergency: emergencies.some((proposal) => touches(proposal, pillar.pillarenv, pillar.name)),
+        mayBeEmergency: emergencies.some((proposal) =>
+          proposalAffects(proposal, pillar.pillarenv, pillar.name),
+        ),
       })),
     ...(deleted?.items.filter(matchesFilter) ?? []),
   ];
   items.sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
-  return { items: name ? items : groupGenerated(items, pillars), next_cursor: null };
+  return { items: name ? items : groupGeneratedEntries(items, pillars), next_cursor: null };
 }
 
 /** Reads the latest emergencies. An older pillar-api has no proposals. */
 async function readEmergencies(signal?: AbortSignal) {
   const query = { state: 'overridden', limit: ENTRY_PAGE_SIZE } as const;
-  return (await call('GET /proposals', { query, signal }).catch(ifMissing))?.items;
+  return (await callApi('GET /proposals', { query, signal }).catch(ignoreNotFound))?.items;
 }
 
 function searchPillars(
-  filter: Request<'POST /pillars/search'>['body'],
+  filter: OperationRequest<'POST /pillars/search'>['body'],
   signal?: AbortSignal,
 ): Promise<PillarView[]> {
   let ordinaryCount = 0;
   return readPages(async (cursor) => {
-    const body = { ...filter, cursor, limit: BigInt(PAGE_ROWS) };
-    const page = await call('POST /pillars/search', { body, signal });
+    const body = { ...filter, cursor, limit: BigInt(PAGE_SIZE) };
+    const page = await callApi('POST /pillars/search', { body, signal });
     ordinaryCount += page.items.filter(({ name }) => !isGeneratedName(name)).length;
     return ordinaryCount < MAX_PILLARS ? page : { ...page, next_cursor: null };
   }, MAX_READ);
@@ -181,7 +184,7 @@ function searchPillars(
 type PillarWrite = Pick<PillarView, 'pid' | 'clock' | 'name' | 'pillarenv' | 'updated_at' | 'updated_by'> &
   Partial<Pick<PillarView, 'created_at'>>;
 
-function fromPillar(pillar: PillarWrite): Entry {
+function fromPillar(pillar: PillarWrite): ActivityEntry {
   const { pid, clock, name, pillarenv, updated_at: at, updated_by: user } = pillar;
   const [link, place] = [linkTo(['pillars', pid]), describeScope(pillarenv).name];
   return {
@@ -189,7 +192,7 @@ function fromPillar(pillar: PillarWrite): Entry {
     at,
     kind: 'change',
     user,
-    deed: verbOfPillar(pillar),
+    deed: getLastWriteVerb(pillar),
     clock,
     object: name,
     link,
@@ -199,7 +202,7 @@ function fromPillar(pillar: PillarWrite): Entry {
   };
 }
 
-function fromAudit(auditEntry: AuditEntry): Entry {
+function fromAudit(auditEntry: AuditEntry): ActivityEntry {
   const record = withoutProposalId(auditEntry);
   const { audit_id: id, at, kind, user, verb, uid, uri, notes, outcome, facts, cluster } = record;
   // A cluster's resource may have the same name as one of Colonnade's.
@@ -211,7 +214,7 @@ function fromAudit(auditEntry: AuditEntry): Entry {
     // A host has no name until it has exchanged its enrollment or its key for a token.
     user: user === 'enrolment' && resource === 'identity' ? 'A host' : user,
     cluster,
-    ...describeAction(record),
+    ...describeAuditAction(record),
     link: getResourceLink(resource, record),
     ...(resource === 'identity' && describeEnrollment(record)),
     reason: notes?.reason,
@@ -229,7 +232,7 @@ function fromAudit(auditEntry: AuditEntry): Entry {
 }
 
 /** The summary of an enrollment is `service NAME` or `master NAME`. Older records and refusals have none. */
-function describeEnrollment({ resource, notes }: AuditEntry): Partial<Entry> {
+function describeEnrollment({ resource, notes }: AuditEntry): Partial<ActivityEntry> {
   const [kind, name] = notes?.summary.split(' ') ?? [];
   if (resource !== 'identity/enrol' || name === undefined) return {};
   const link = kind === 'service' ? linkToView('events', name) : linkToView('masters');
@@ -255,7 +258,7 @@ function fromHookRun({
   results,
   fault = '',
   event_id: eventId = '',
-}: Item<'GET /hooks/runs'>): Entry {
+}: ListItem<'GET /hooks/runs'>): ActivityEntry {
   const hooks = results.map(({ hook, reason, duration_ms, message }) => [
     hook,
     `${reason}, ${duration_ms} ms\n${message}`,
@@ -280,7 +283,7 @@ function fromGeneration({
   reason = '',
   updated_count,
   failed_count,
-}: Item<'GET /generations'>): Entry {
+}: ListItem<'GET /generations'>): ActivityEntry {
   const kind = status === 'failed' || failed_count > 0 ? 'failed' : 'run';
   const action =
     status === 'failed'

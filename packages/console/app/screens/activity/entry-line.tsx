@@ -1,44 +1,44 @@
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { useLoad } from '../../api/load.ts';
-import { readVersions, type Version } from '../../api/pillars.ts';
+import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
 import { linkTo } from '../../lib/address.ts';
-import { contrast } from '../../lib/changes.ts';
-import { formatClock, formatExact } from '../../lib/format.ts';
+import { describeOtherValue } from '../../lib/changes.ts';
+import { formatDateTime, formatTimeOfDay } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { showBriefly } from '../../lib/values.ts';
+import { formatShortValue } from '../../lib/values.ts';
 import { Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
-import { InEmergency } from '../../parts/in-emergency.tsx';
-import type { Entry } from './entry.ts';
+import { EmergencyLabel } from '../../parts/in-emergency.tsx';
+import type { ActivityEntry } from './entry.ts';
 import { GenerationMinions } from './generation-minions.tsx';
-import { maskSealed, wordEntry } from './wording.ts';
+import { describeEntry, maskSealed } from './wording.ts';
 
 /** A version matches an audit record if the same user wrote it at most this long before the record. */
 const SAME_REQUEST_MS = 5000;
 
 /** One activity entry, which expands to show its details. */
-export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boolean }) {
+export function EntryLine({ entry, hasValues }: { entry: ActivityEntry; hasValues: boolean }) {
   const { at, kind, user, link, rest, details, outcome } = entry;
   const [isOpen, setOpen] = useState(false);
   const needsHistory = entry.isMove === true || entry.mayBeEmergency === true;
   const { version, before } = useVersion(entry, hasValues || isOpen || needsHistory);
-  const { deed, object, where } = wordEntry(entry, withScopeName(version), withScopeName(before));
+  const { deed, object, where } = describeEntry(entry, withScopeName(version), withScopeName(before));
   const reason = entry.reason || version?.reason;
   const auditedEmergency = outcome?.result === 'emergency' ? outcome.proposal : undefined;
   const emergency = entry.clock === undefined ? auditedEmergency : version?.emergency;
   const proposal = emergency === undefined && outcome?.proposal && linkTo(['proposals', outcome.proposal]);
-  const rows = Object.entries({ Time: formatExact(at), ...details }).filter(([, text]) => text !== '');
+  const rows = Object.entries({ Time: formatDateTime(at), ...details }).filter(([, text]) => text !== '');
   return (
     <li class={`event ${kind}`}>
-      <Time at={at} format={formatClock} />
+      <Time at={at} format={formatTimeOfDay} />
       <Icon name={kind} />
       <p>
         {entry.cluster !== undefined && (
           <>
             <a class="kind" href={linkTo(['activity'], { cluster: entry.cluster })}>
-              cluster {showName(entry.cluster)}
+              cluster {formatName(entry.cluster)}
             </a>{' '}
           </>
         )}
@@ -46,14 +46,14 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
         {object && ' '}
         {link ? (
           <a class="mono" href={link}>
-            {showName(object)}
+            {formatName(object)}
           </a>
         ) : (
-          <span class="mono">{showName(object)}</span>
+          <span class="mono">{formatName(object)}</span>
         )}
         {where && <EntryScope text={where} pillarenv={version?.pillarenv} />}
         {rest}
-        {emergency !== undefined && <InEmergency proposal={emergency} />}
+        {emergency !== undefined && <EmergencyLabel proposal={emergency} />}
         {proposal && proposal !== link && (
           <>
             {' '}
@@ -65,8 +65,8 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
       <span class="value mono">
         {version && version.op !== 'move' && (
           <>
-            <span>{maskSealed(showBriefly(version))}</span>
-            {before && <small class="was">{maskSealed(contrast(version, 'was', before))}</small>}
+            <span>{maskSealed(formatShortValue(version))}</span>
+            {before && <small class="was">{maskSealed(describeOtherValue(version, 'was', before))}</small>}
           </>
         )}
       </span>
@@ -108,12 +108,12 @@ function EntryScope({ text, pillarenv = '' }: { text: string; pillarenv?: string
   );
 }
 
-function withScopeName(version: Version | undefined) {
+function withScopeName(version: PillarVersionView | undefined) {
   return version && { ...version, place: describeScope(version.pillarenv).name };
 }
 
 /** Finds the pillar version that an entry wrote, and the version before it. */
-function useVersion({ pid, clock, at: recordedAt, user, outcome }: Entry, isEnabled: boolean) {
+function useVersion({ pid, clock, at: recordedAt, user, outcome }: ActivityEntry, isEnabled: boolean) {
   const loaded = useLoad(
     (signal) => (pid && isEnabled ? readVersions(pid, undefined, signal) : undefined),
     [pid, isEnabled],

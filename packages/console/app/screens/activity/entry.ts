@@ -1,7 +1,7 @@
 import type { AuditEntry } from '@colonnade/contracts';
 
 /** One line of the activity feed: a user, an action and its object. */
-export type Entry = {
+export type ActivityEntry = {
   id: string;
   at: string;
   kind: AuditEntry['kind'] | 'run' | 'soon';

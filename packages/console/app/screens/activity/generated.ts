@@ -1,16 +1,24 @@
 import type { PillarView } from '@colonnade/contracts';
-import { generatedNameOf, isGeneratedName, markersIn, writeReference } from '@colonnade/value/outline';
+import {
+  formatReference,
+  getGeneratedPillarName,
+  isGeneratedName,
+  listMarkers,
+} from '@colonnade/value/outline';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import type { Entry } from './entry.ts';
+import type { ActivityEntry } from './entry.ts';
 
 /**
  * Replaces the entries for the values of a `per: minion` recipe with one entry for each user. It takes the place and
  * the ID of the newest, so that polling recognizes it.
  * @param pillars the changed pillars. If the recipe is among them, the entry names it
  */
-export function groupGenerated(entries: readonly Entry[], pillars: readonly PillarView[]): Entry[] {
+export function groupGeneratedEntries(
+  entries: readonly ActivityEntry[],
+  pillars: readonly PillarView[],
+): ActivityEntry[] {
   const recipes = new Map(pillars.flatMap(listPerMinionRecipes));
   const groups = Map.groupBy(entries, (entry) =>
     isGeneratedName(entry.object) ? JSON.stringify([entry.object, entry.user, entry.deed]) : entry,
@@ -32,12 +40,12 @@ export function groupGenerated(entries: readonly Entry[], pillars: readonly Pill
 /** Returns a pillar's `per: minion` recipes, each with the name that its values are stored under. */
 function listPerMinionRecipes({ pid, name, pillarenv, outline = null }: PillarView) {
   if (isGeneratedName(name)) return [];
-  return markersIn(outline).flatMap(({ tag, marker, path }) => {
-    const storedName = tag === '!generate' ? generatedNameOf(marker) : undefined;
+  return listMarkers(outline).flatMap(({ tag, marker, path }) => {
+    const storedName = tag === '!generate' ? getGeneratedPillarName(marker) : undefined;
     if (storedName === undefined) return [];
     const place = describeScope(pillarenv).name;
     return [
-      [storedName, { object: writeReference(name, path), link: linkTo(['pillars', pid]), place }] as const,
+      [storedName, { object: formatReference(name, path), link: linkTo(['pillars', pid]), place }] as const,
     ];
   });
 }

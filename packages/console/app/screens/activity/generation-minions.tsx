@@ -1,5 +1,5 @@
-import { showName } from '@colonnade/value/json';
-import { call } from '../../api/client.ts';
+import { formatName } from '@colonnade/value/json';
+import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
@@ -10,7 +10,10 @@ type GenerationMinion = { master: string; minion_id: string; reason?: string };
 
 /** The rows of a generation's details that name the minions that it updated or left behind. */
 export function GenerationMinions({ id }: { id: string }) {
-  const { data, error } = useLoad((signal) => call('GET /generations/:id', { params: { id }, signal }), [id]);
+  const { data, error } = useLoad(
+    (signal) => callApi('GET /generations/:id', { params: { id }, signal }),
+    [id],
+  );
   if (data === undefined) {
     return (
       <div aria-busy={error === undefined}>
@@ -44,7 +47,7 @@ function Minions({
       <dd class="mono">
         {shownMinions.map(({ master, minion_id: id, reason }) => (
           <p key={`${master}/${id}`}>
-            <a href={linkTo(['minions', master, id])}>{showName(id)}</a> on {master}
+            <a href={linkTo(['minions', master, id])}>{formatName(id)}</a> on {master}
             {reason && `: ${reason}`}
           </p>
         ))}

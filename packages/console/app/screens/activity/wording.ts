@@ -1,6 +1,6 @@
 // Words an activity entry from the pillar's history, which knows more than an audit record or the pillar itself.
 import { describeMove } from '@colonnade/api-client/audit-sentences';
-import { verbOfVersion } from '@colonnade/value/changes';
+import { getVersionVerb } from '@colonnade/value/changes';
 import { MASK } from '../../lib/values.ts';
 
 type EntryWording = {
@@ -12,21 +12,21 @@ type EntryWording = {
   isMove?: boolean;
 };
 /** `place` is the readable name of the version's scope. */
-type VersionWithScope = Parameters<typeof verbOfVersion>[0] & { name: string; place: string };
+type VersionWithScope = Parameters<typeof getVersionVerb>[0] & { name: string; place: string };
 
 /** Returns the verb for a pillar's last write, as far as the pillar itself shows it. */
-export function verbOfPillar(pillar: { created_at?: string; updated_at: string }): string {
+export function getLastWriteVerb(pillar: { created_at?: string; updated_at: string }): string {
   return pillar.created_at === pillar.updated_at ? 'created' : 'changed';
 }
 
 /** Returns the parts of a sentence such as "moved", "motd", " from db to web". */
-export function wordEntry(
+export function describeEntry(
   entry: EntryWording,
   version?: VersionWithScope,
   before?: VersionWithScope,
 ): { deed: string; object: string; where: string } {
   const isFromPillar = entry.clock !== undefined;
-  const action = version && isFromPillar ? verbOfVersion(version, before) : entry.deed;
+  const action = version && isFromPillar ? getVersionVerb(version, before) : entry.deed;
   if (version?.op === 'move' && before && (isFromPillar || entry.isMove))
     return { deed: action, ...describeMove(before, version) };
   // An older audit record does not say which minion or environment a pillar belongs to, but the version does.

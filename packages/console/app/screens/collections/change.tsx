@@ -1,57 +1,57 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
-import { seesEstate } from '../../api/client.ts';
-import { type Collection, changeCollection, type Placement } from '../../api/fleet.ts';
+import { canReadEstate } from '../../api/client.ts';
+import { type Collection, type CollectionFields, updateCollection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
 import { useIsHeld } from '../../api/safeguards.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { TextField } from '../../parts/labelled.tsx';
 import { Modal } from '../../parts/modal.tsx';
-import { announce } from '../../parts/toast.tsx';
-import { findNameFault } from './create.tsx';
-import { findParents, ParentChoice } from './parent-choice.tsx';
-import { ReferenceCheck, tryMove } from './references.tsx';
-import { branchOf, type Tree } from './tree.ts';
+import { showToast } from '../../parts/toast.tsx';
+import { findNameProblem } from './create.tsx';
+import { listAllowedParents, ParentChoice } from './parent-choice.tsx';
+import { dryRunMove, ReferenceCheck } from './references.tsx';
+import { type CollectionsById, getPathFromRoot } from './tree.ts';
 
-type Props = { tree: Tree; collection: Collection; onClose: () => void };
+type Props = { tree: CollectionsById; collection: Collection; onClose: () => void };
 
 /** Changes a collection's display name or parent. */
 export function ChangeCollection({ tree, collection, onClose }: Props) {
   // Track only the fields that the user edited, so that the others follow a newer version.
-  const [draft, setDraft] = useState<Partial<Placement>>({});
+  const [draft, setDraft] = useState<Partial<CollectionFields>>({});
   const { name, parent_id: parent } = { ...collection, ...draft };
   const parents = useMemo(() => listPossibleParents(tree, collection), [tree, collection]);
   const isMoved = parent !== collection.parent_id;
   const dryRun = useLoad(
-    (signal) => (isMoved && seesEstate() ? tryMove(tree, collection.id, parent, signal) : undefined),
+    (signal) => (isMoved && canReadEstate() ? dryRunMove(tree, collection.id, parent, signal) : undefined),
     [isMoved, parent],
   );
   const isHeld = useIsHeld([collection.id, parent ?? []].flat()) && isMoved;
   const isRenamed = name !== collection.name;
-  const problem = isRenamed ? findNameFault(name) : undefined;
+  const problem = isRenamed ? findNameProblem(name) : undefined;
   const isReady = name.trim() !== '' && problem === undefined && (isMoved ? !dryRun.isStale : isRenamed);
-  const displayId = showName(collection.id);
+  const displayId = formatName(collection.id);
   const save = async (reason: string) => {
     // Send the parent only if it changed, because sending it at all requires permission on the parent.
-    const pickFields = (source: Placement) => ({
+    const pickFields = (source: CollectionFields) => ({
       name: source.name,
       parent_id: isMoved ? source.parent_id : undefined,
     });
-    const saved = await changeCollection(
+    const saved = await updateCollection(
       collection,
       pickFields({ name: name.trim(), parent_id: parent }),
       reason,
     );
-    announce(`The collection ${displayId} was ${isMoved ? 'moved' : 'renamed'}.`, () =>
-      changeCollection(saved, pickFields(collection)),
+    showToast(`The collection ${displayId} was ${isMoved ? 'moved' : 'renamed'}.`, () =>
+      updateCollection(saved, pickFields(collection)),
     );
     onClose();
   };
   const title = `Rename or move ${displayId}`;
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm
+      <ConfirmForm
         title={title}
         action="Save"
         isHeld={isHeld}
@@ -74,9 +74,14 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
           value={parent}
           onChange={(id) => setDraft({ ...draft, parent_id: id })}
         />
-        {isMoved && <MoveSummary from={branchOf(tree, collection.parent_id)} to={branchOf(tree, parent)} />}
+        {isMoved && (
+          <MoveSummary
+            from={getPathFromRoot(tree, collection.parent_id)}
+            to={getPathFromRoot(tree, parent)}
+          />
+        )}
         {isMoved && <ReferenceCheck trial={dryRun} />}
-      </Confirm>
+      </ConfirmForm>
     </Modal>
   );
 }
@@ -85,11 +90,11 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
  * Lists the possible parents. A tree has a single owner, and a collection cannot be its own ancestor. Moving to the top
  * level takes a collection out of every scoped role, so it requires a role for the whole estate.
  */
-function listPossibleParents(tree: Tree, { id, owner, parent_id }: Collection): (string | null)[] {
-  const others = findParents(tree).filter(
-    (candidate) => tree.get(candidate)?.owner === owner && !branchOf(tree, candidate).includes(id),
+function listPossibleParents(tree: CollectionsById, { id, owner, parent_id }: Collection): (string | null)[] {
+  const others = listAllowedParents(tree).filter(
+    (candidate) => tree.get(candidate)?.owner === owner && !getPathFromRoot(tree, candidate).includes(id),
   );
-  const parents = [...(mayEverywhere('collection:write') ? [null] : []), ...others];
+  const parents = [...(hasGlobalPermission('collection:write') ? [null] : []), ...others];
   return parents.includes(parent_id) ? parents : [parent_id, ...parents];
 }
 
@@ -97,7 +102,7 @@ function MoveSummary({ from, to }: { from: string[]; to: string[] }) {
   const formatDifference = (ours: string[], theirs: string[]) =>
     ours
       .filter((id) => !theirs.includes(id))
-      .map(showName)
+      .map(formatName)
       .join(', ');
   const [lost, gained] = [formatDifference(from, to), formatDifference(to, from)];
   return (

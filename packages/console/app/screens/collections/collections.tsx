@@ -1,17 +1,22 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
-import { seesEstate } from '../../api/client.ts';
+import { canReadEstate } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { mayOn, mayOnCollection, ownCollections, readCollections } from '../../api/rights.ts';
-import { go, linkTo } from '../../lib/address.ts';
+import {
+  hasCollectionPermission,
+  hasPermissionOn,
+  listRoleCollections,
+  readCollections,
+} from '../../api/rights.ts';
+import { linkTo, navigate } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
-import { Await, describeRoles, EmptyState, NotCovered } from '../../parts/states.tsx';
+import { AccessDenied, Await, describeRoles, EmptyState } from '../../parts/states.tsx';
 import { useCounts } from '../minions/minions.tsx';
-import { CreateCollection, mayCreate } from './create.tsx';
-import { Detail } from './detail.tsx';
-import { type Branch, flatten, type Tree } from './tree.ts';
+import { CreateCollection, canCreateCollection } from './create.tsx';
+import { CollectionDetail } from './detail.tsx';
+import { type CollectionRow, type CollectionsById, flattenTree } from './tree.ts';
 
 /**
  * Shows the collection tree, with the pillars and members of the selected collection. Without an ID, the first row is
@@ -19,10 +24,13 @@ import { type Branch, flatten, type Tree } from './tree.ts';
  */
 export function Collections({ id }: { id: string | undefined }) {
   const loaded = useLoad(async (signal) => {
-    const tree: Tree = new Map(
+    const tree: CollectionsById = new Map(
       (await readCollections(signal)).map((collection) => [collection.id, collection]),
     );
-    return { tree, rows: flatten(tree, ownCollections(), mayOn('estate:read', { pillarenv: 'base' })) };
+    return {
+      tree,
+      rows: flattenTree(tree, listRoleCollections(), hasPermissionOn('estate:read', { pillarenv: 'base' })),
+    };
   }, []);
   const counts = useCounts();
   const minionCounts = useMemo(
@@ -31,18 +39,18 @@ export function Collections({ id }: { id: string | undefined }) {
   );
   const [isCreating, setCreating] = useState(false);
   const { tree, rows = [] } = loaded.data ?? {};
-  const getMinionCount = ({ collection }: Branch) =>
+  const getMinionCount = ({ collection }: CollectionRow) =>
     collection ? minionCounts.get(collection.id) : counts?.minions;
   const index = id === undefined ? 0 : rows.findIndex(({ collection }) => collection?.id === id);
   const selectedRow = rows[index];
-  const open = ({ collection }: Branch) =>
-    go(linkTo(collection ? ['collections', collection.id] : ['collections']));
+  const open = ({ collection }: CollectionRow) =>
+    navigate(linkTo(collection ? ['collections', collection.id] : ['collections']));
   return (
     <div class="page collections">
       <div class="tree">
         <header>
           <h1>Collections</h1>
-          {tree && mayCreate(tree) && (
+          {tree && canCreateCollection(tree) && (
             <Button label="New collection" onClick={() => setCreating(true)}>
               New…
             </Button>
@@ -65,7 +73,7 @@ export function Collections({ id }: { id: string | undefined }) {
         </Await>
       </div>
       {tree && selectedRow && (
-        <Detail
+        <CollectionDetail
           key={selectedRow.collection?.id}
           tree={tree}
           collection={selectedRow.collection}
@@ -84,12 +92,12 @@ export function Collections({ id }: { id: string | undefined }) {
   );
 }
 
-function BranchLine({ collection, depth, count }: Branch & { count?: number }) {
+function BranchLine({ collection, depth, count }: CollectionRow & { count?: number }) {
   return (
     <div class="branch" style={{ '--depth': depth }}>
-      <span>{showName(collection?.id ?? 'base')}</span>
+      <span>{formatName(collection?.id ?? 'base')}</span>
       {collection?.rule !== undefined && <small>rule</small>}
-      {collection && ownCollections().includes(collection.id) && <small>your role</small>}
+      {collection && listRoleCollections().includes(collection.id) && <small>your role</small>}
       <em>{count !== undefined && formatNumber(count)}</em>
     </div>
   );
@@ -97,24 +105,24 @@ function BranchLine({ collection, depth, count }: Branch & { count?: number }) {
 
 function MissingCollection({ id }: { id: string | undefined }) {
   if (id === undefined) {
-    const coversSome = mayOnCollection('estate:read') || ownCollections().length > 0;
-    if (!coversSome) return <NotCovered what="collections" />;
+    const coversSome = hasCollectionPermission('estate:read') || listRoleCollections().length > 0;
+    if (!coversSome) return <AccessDenied what="collections" />;
     return (
       <EmptyState title="Your role does not cover any existing collection">
         <p>{describeRoles()}.</p>
       </EmptyState>
     );
   }
-  if (seesEstate() || mayOnCollection('estate:read', id)) {
+  if (canReadEstate() || hasCollectionPermission('estate:read', id)) {
     return (
-      <EmptyState title={`Could not find ${showName(id)}`}>
+      <EmptyState title={`Could not find ${formatName(id)}`}>
         <p>There is no such collection. It may have been deleted.</p>
       </EmptyState>
     );
   }
   return (
-    <NotCovered what={showName(id)}>
+    <AccessDenied what={formatName(id)}>
       <p class="faint">The collection may also have been deleted.</p>
-    </NotCovered>
+    </AccessDenied>
   );
 }

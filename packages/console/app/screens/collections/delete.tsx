@@ -1,18 +1,18 @@
-import { showName } from '@colonnade/value/json';
-import { call } from '../../api/client.ts';
+import { formatName } from '@colonnade/value/json';
+import { callApi } from '../../api/client.ts';
 import { type Collection, deleteCollection } from '../../api/fleet.ts';
-import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
-import { go, linkTo } from '../../lib/address.ts';
+import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
+import { linkTo, navigate } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { Modal, Notice } from '../../parts/modal.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
-import type { Tree } from './tree.ts';
+import { showToast } from '../../parts/toast.tsx';
+import type { CollectionsById } from './tree.ts';
 
 const MAX_NAMES_SHOWN = 5;
 
-type Props = { tree: Tree; collection: Collection; onClose: () => void };
+type Props = { tree: CollectionsById; collection: Collection; onClose: () => void };
 /** Something that keeps a collection from being deleted. */
 type DeletionBlocker = { what: string; names: string[]; remedy: string };
 
@@ -22,25 +22,25 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
   const { data: blockers, error } = useLoad((signal) => findBlockers(tree, id, signal), [tree]);
   const remove = async (reason: string) => {
     await deleteCollection(collection, reason);
-    announce(`The collection ${showName(id)} was deleted.`);
-    go(linkTo(parent !== null && tree.has(parent) ? ['collections', parent] : ['collections']));
+    showToast(`The collection ${formatName(id)} was deleted.`);
+    navigate(linkTo(parent !== null && tree.has(parent) ? ['collections', parent] : ['collections']));
     onClose();
     // The focused button disappears along with the collection.
     requestAnimationFrame(() => focusOn('.tree .list'));
   };
   if (blockers === undefined && error === undefined) return null;
-  const title = `Delete ${showName(id)}`;
+  const title = `Delete ${formatName(id)}`;
   return (
     <Modal label={title} onClose={onClose}>
       {blockers?.length === 0 ? (
-        <Confirm title={title} action="Delete" onConfirm={remove} onCancel={onClose}>
+        <ConfirmForm title={title} action="Delete" onConfirm={remove} onCancel={onClose}>
           <p>Its membership rule and schemas are deleted too. This cannot be undone.</p>
-        </Confirm>
+        </ConfirmForm>
       ) : (
-        <Notice title={`${showName(id)} cannot be deleted yet`} onClose={onClose}>
+        <Notice title={`${formatName(id)} cannot be deleted yet`} onClose={onClose}>
           {blockers?.map(({ what, names, remedy }) => (
             <p key={what} class="alarm" role="alert">
-              <b>It still has {what}:</b> {names.slice(0, MAX_NAMES_SHOWN).map(showName).join(', ')}
+              <b>It still has {what}:</b> {names.slice(0, MAX_NAMES_SHOWN).map(formatName).join(', ')}
               {names.length > MAX_NAMES_SHOWN && ' and more'}. {remedy}
             </p>
           ))}
@@ -51,11 +51,15 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
   );
 }
 
-async function findBlockers(tree: Tree, id: string, signal: AbortSignal): Promise<DeletionBlocker[]> {
+async function findBlockers(
+  tree: CollectionsById,
+  id: string,
+  signal: AbortSignal,
+): Promise<DeletionBlocker[]> {
   const [{ pillars }, members, protections] = await Promise.all([
-    call('GET /collections/:id', { params: { id }, signal }),
-    call('GET /minions', { query: { collection: id, limit: String(MAX_NAMES_SHOWN + 1) }, signal }),
-    readPages((cursor) => call('GET /protections', { query: { cursor, limit: PAGE_ROWS }, signal })),
+    callApi('GET /collections/:id', { params: { id }, signal }),
+    callApi('GET /minions', { query: { collection: id, limit: String(MAX_NAMES_SHOWN + 1) }, signal }),
+    readPages((cursor) => callApi('GET /protections', { query: { cursor, limit: PAGE_SIZE }, signal })),
   ]);
   const toIds = (records: readonly { id: string }[]) => records.map((record) => record.id);
   const hasRule = tree.get(id)?.rule !== undefined;

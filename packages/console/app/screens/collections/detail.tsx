@@ -1,8 +1,8 @@
 import type { CollectionRule } from '@colonnade/contracts';
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import type { Collection } from '../../api/fleet.ts';
-import { mayEverywhere, mayOnCollection, mayOnMinions } from '../../api/rights.ts';
+import { hasCollectionPermission, hasGlobalPermission, hasMinionPermission } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
@@ -10,16 +10,16 @@ import { Safeguards } from '../../parts/safeguards.tsx';
 import { ChangeCollection } from './change.tsx';
 import { DeleteCollection } from './delete.tsx';
 import { Members } from './members.tsx';
-import { Pillars } from './pillars.tsx';
+import { CollectionPillars } from './pillars.tsx';
 import { EditRule } from './rule-dialog.tsx';
 import { describeRule } from './rules.ts';
 import { ScopeRestore } from './scope-restore.tsx';
-import type { Tree } from './tree.ts';
+import type { CollectionsById } from './tree.ts';
 
-type Props = { tree: Tree; collection?: Collection; count?: number };
+type Props = { tree: CollectionsById; collection?: Collection; count?: number };
 
 /** Shows one collection, or `base`. */
-export function Detail({ tree, collection, count }: Props) {
+export function CollectionDetail({ tree, collection, count }: Props) {
   const {
     id,
     name = 'Every minion gets these pillars',
@@ -29,7 +29,7 @@ export function Detail({ tree, collection, count }: Props) {
     pillarenv = 'base',
   } = collection ?? {};
   const [isRestoring, setRestoring] = useState(false);
-  const canChange = collection !== undefined && mayOnCollection('collection:write', id);
+  const canChange = collection !== undefined && hasCollectionPermission('collection:write', id);
   return (
     <div class="detail">
       <div class="title">
@@ -37,27 +37,27 @@ export function Detail({ tree, collection, count }: Props) {
           {parent && (
             <small>
               {tree.has(parent) ? (
-                <a href={linkTo(['collections', parent])}>{showName(parent)}</a>
+                <a href={linkTo(['collections', parent])}>{formatName(parent)}</a>
               ) : (
-                showName(parent)
+                formatName(parent)
               )}{' '}
               /{' '}
             </small>
           )}
-          {showName(id ?? 'base')}
+          {formatName(id ?? 'base')}
         </h2>
         <p class="facts">
-          {name !== id && <span>{showName(name)}</span>}
+          {name !== id && <span>{formatName(name)}</span>}
           {count !== undefined && <span>{formatCount(count, 'minion')}</span>}
-          {owner && <span>owned by {showName(owner)}</span>}
+          {owner && <span>owned by {formatName(owner)}</span>}
         </p>
         <div class="tools spaced">
           {canChange && <Actions tree={tree} collection={collection} />}
-          {mayEverywhere('pillar:write') && (
+          {hasGlobalPermission('pillar:write') && (
             <Button onClick={() => setRestoring(true)}>Put all pillars back…</Button>
           )}
         </div>
-        {canChange && !mayOnMinions('estate:read') && (
+        {canChange && !hasMinionPermission('estate:read') && (
           <p class="rule">
             Only a collection without members can be deleted, and your role does not let you see its members.
             An editor for the whole estate can delete it.
@@ -68,22 +68,24 @@ export function Detail({ tree, collection, count }: Props) {
         {isRestoring && <ScopeRestore pillarenv={pillarenv} onClose={() => setRestoring(false)} />}
       </div>
       <div class="duo">
-        <Pillars id={id} pillarenv={pillarenv} />
+        <CollectionPillars id={id} pillarenv={pillarenv} />
         <Members collection={id} />
       </div>
     </div>
   );
 }
 
-function Actions({ tree, collection }: { tree: Tree; collection: Collection }) {
+function Actions({ tree, collection }: { tree: CollectionsById; collection: Collection }) {
   const [dialog, setDialog] = useState<'change' | 'rule' | 'delete'>();
   const props = { tree, collection, onClose: () => setDialog(undefined) };
   return (
     <>
       <Button onClick={() => setDialog('change')}>Rename or move…</Button>
       {/* A rule selects from all minions, so it needs a role for the whole estate. */}
-      {mayEverywhere('minion:write') && <Button onClick={() => setDialog('rule')}>Membership rule…</Button>}
-      {mayOnMinions('estate:read') && <Button onClick={() => setDialog('delete')}>Delete…</Button>}
+      {hasGlobalPermission('minion:write') && (
+        <Button onClick={() => setDialog('rule')}>Membership rule…</Button>
+      )}
+      {hasMinionPermission('estate:read') && <Button onClick={() => setDialog('delete')}>Delete…</Button>}
       {dialog === 'change' && <ChangeCollection {...props} />}
       {dialog === 'rule' && <EditRule {...props} />}
       {dialog === 'delete' && <DeleteCollection {...props} />}

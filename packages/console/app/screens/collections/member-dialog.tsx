@@ -1,15 +1,15 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { useIsHeld } from '../../api/safeguards.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { Modal } from '../../parts/modal.tsx';
 import { Picker } from '../../parts/picker.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { readMinion, saveAndAnnounce } from '../minions/memberships.tsx';
-import { OutlookList, useOutlook } from '../minions/outlook.tsx';
+import { readMinion, saveMembershipsWithUndo } from '../minions/memberships.tsx';
+import { MembershipPreviewList, useMembershipPreview } from '../minions/outlook.tsx';
 
 /** Fetch more results than the picker shows, so that an exact match is likely to be among them. */
 const SEARCH_LIMIT = '100';
@@ -29,8 +29,8 @@ const LABELS = {
   },
 };
 
-export type Deed = keyof typeof LABELS;
-type Props = { collection: string; deed: Deed; onClose: () => void };
+export type MemberAction = keyof typeof LABELS;
+type Props = { collection: string; deed: MemberAction; onClose: () => void };
 
 /** Adds a minion to a collection or removes it, after previewing the effect on that minion. */
 export function ChangeMember({ collection, deed, onClose }: Props) {
@@ -45,14 +45,16 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
   const others = minion?.collections.filter((id) => id !== collection) ?? [];
   const collections = deed === 'add' ? [...others, collection] : others;
   const isPossible = minion !== undefined && problem === undefined;
-  const preview = useOutlook(isPossible ? { master: minion.master, id: minion.id, collections } : undefined);
+  const preview = useMembershipPreview(
+    isPossible ? { master: minion.master, id: minion.id, collections } : undefined,
+  );
   const isHeld = useIsHeld([collection, ...others, ...(minion?.rule_collections ?? [])]);
   const save = async (member: Minion, reason: string) => {
-    await saveAndAnnounce(
+    await saveMembershipsWithUndo(
       member,
       collections,
       reason,
-      `${showName(member.id)} was ${labels.done} ${showName(collection)}.`,
+      `${formatName(member.id)} was ${labels.done} ${formatName(collection)}.`,
     );
     onClose();
   };
@@ -60,10 +62,10 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
     setPicked(choice);
     setText(name);
   };
-  const title = `${labels.title} ${showName(collection)}`;
+  const title = `${labels.title} ${formatName(collection)}`;
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm
+      <ConfirmForm
         title={title}
         action={labels.action}
         isHeld={isHeld}
@@ -76,18 +78,18 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
           text={text}
           onText={(input) => choose(undefined, input)}
           options={matches.isStale ? undefined : matches.data}
-          describe={({ id, master }) => ({ name: showName(id), note: `on ${master}` })}
+          describe={({ id, master }) => ({ name: formatName(id), note: `on ${master}` })}
           onPick={(choice) => choose(choice, choice.id)}
           empty={labels.empty}
         />
         <ActionError error={matches.error ?? current.error} />
         {minion && (
           <p role="status">
-            <b>{showName(minion.id)}</b> on {minion.master} {problem ?? describeNewMemberships(collections)}
+            <b>{formatName(minion.id)}</b> on {minion.master} {problem ?? describeNewMemberships(collections)}
           </p>
         )}
-        {isPossible && <OutlookList outlook={preview} />}
-      </Confirm>
+        {isPossible && <MembershipPreviewList outlook={preview} />}
+      </ConfirmForm>
     </Modal>
   );
 }
@@ -97,7 +99,7 @@ function useMatches(search: string, collection: string | undefined) {
   return useLoad(
     async (signal) => {
       const query = { search: search || undefined, collection, limit: SEARCH_LIMIT };
-      const { items } = await call('GET /minions', { query, signal });
+      const { items } = await callApi('GET /minions', { query, signal });
       return items.sort((a, b) => Number(b.id === search) - Number(a.id === search));
     },
     [search],
@@ -107,7 +109,7 @@ function useMatches(search: string, collection: string | undefined) {
 function findProblem(
   { collections, rule_collections }: Minion,
   collection: string,
-  action: Deed,
+  action: MemberAction,
 ): string | undefined {
   if (collections.includes(collection)) return action === 'add' ? 'is already a member.' : undefined;
   if (action === 'add') return undefined;
@@ -118,5 +120,5 @@ function findProblem(
 
 function describeNewMemberships(collections: readonly string[]): string {
   if (collections.length === 0) return 'will not be assigned to any collection.';
-  return `will be in ${collections.map(showName).join(', ')}.${collections.length > 1 ? ' A later collection wins.' : ''}`;
+  return `will be in ${collections.map(formatName).join(', ')}.${collections.length > 1 ? ' A later collection wins.' : ''}`;
 }

@@ -1,14 +1,15 @@
 import { useState } from 'preact/hooks';
-import { mayOnCollection, mayOnMinions } from '../../api/rights.ts';
-import { Button, Filter } from '../../parts/controls.tsx';
+import { hasCollectionPermission, hasMinionPermission } from '../../api/rights.ts';
+import { Button, FilterInput } from '../../parts/controls.tsx';
 import { MinionList } from '../minions/minion-list.tsx';
-import { ChangeMember, type Deed } from './member-dialog.tsx';
+import { ChangeMember, type MemberAction } from './member-dialog.tsx';
 
 /** Lists the direct members of a collection, or all minions if no collection is given. */
 export function Members({ collection }: { collection: string | undefined }) {
-  const [action, setAction] = useState<Deed>();
-  const isCovered = mayOnMinions('estate:read');
-  const canChange = mayOnMinions('minion:write') && mayOnCollection('minion:write', collection);
+  const [action, setAction] = useState<MemberAction>();
+  const isCovered = hasMinionPermission('estate:read');
+  const canChange =
+    hasMinionPermission('minion:write') && hasCollectionPermission('minion:write', collection);
   return (
     <section>
       <header class="members">
@@ -23,7 +24,7 @@ export function Members({ collection }: { collection: string | undefined }) {
             </Button>
           </>
         )}
-        {isCovered && <Filter label="Filter by name" />}
+        {isCovered && <FilterInput label="Filter by name" />}
       </header>
       {isCovered ? (
         <MinionList collection={collection} />

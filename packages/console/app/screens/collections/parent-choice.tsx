@@ -1,12 +1,12 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { mayOnCollection } from '../../api/rights.ts';
-import { Choice } from '../../parts/labelled.tsx';
-import type { Tree } from './tree.ts';
+import { hasCollectionPermission } from '../../api/rights.ts';
+import { SelectField } from '../../parts/labelled.tsx';
+import type { CollectionsById } from './tree.ts';
 
 /** Returns the collections that the user may choose as a parent. */
-export function findParents(tree: Tree): string[] {
-  return [...tree.keys()].filter((id) => mayOnCollection('collection:write', id));
+export function listAllowedParents(tree: CollectionsById): string[] {
+  return [...tree.keys()].filter((id) => hasCollectionPermission('collection:write', id));
 }
 
 /** Null means the top of the tree. */
@@ -15,11 +15,11 @@ type Props = { parents: readonly Parent[]; value: Parent; onChange: (parent: Par
 
 export function ParentChoice({ parents, value, onChange }: Props) {
   const options = useMemo(
-    () => parents.map((id) => [id ?? '', id === null ? 'base (the top)' : showName(id)] as const),
+    () => parents.map((id) => [id ?? '', id === null ? 'base (the top)' : formatName(id)] as const),
     [parents],
   );
   return (
-    <Choice
+    <SelectField
       label="Below"
       value={value ?? ''}
       onChange={(id) => onChange(id || null)}

@@ -1,24 +1,24 @@
 import { useMemo } from 'preact/hooks';
-import { call, type Item } from '../../api/client.ts';
-import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
-import { mayOn } from '../../api/rights.ts';
-import { go, linkTo } from '../../lib/address.ts';
+import { callApi, type ListItem } from '../../api/client.ts';
+import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
+import { hasPermissionOn } from '../../api/rights.ts';
+import { linkTo, navigate } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
-import { definitionOf } from '../../lib/policies.ts';
-import { showBriefly } from '../../lib/values.ts';
+import { toPolicyDefinition } from '../../lib/policies.ts';
+import { formatShortValue } from '../../lib/values.ts';
 import { KeyName } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
 import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Await, describeRoles } from '../../parts/states.tsx';
 
 /** Lists the pillars of a collection, or those of `base` if no ID is given. */
-export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
+export function CollectionPillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
   const target = { tgt_type: id ? 'collection' : 'root', tgt_id: id ?? 'root', pillarenv } as const;
   // The API lists pillars by pid, so sorting by name requires reading every page.
   const loaded = useLoad(
     async (signal) => {
       const pillars = await readPages((cursor) =>
-        call('GET /pillars/for-target', { query: { ...target, cursor, limit: PAGE_ROWS }, signal }),
+        callApi('GET /pillars/for-target', { query: { ...target, cursor, limit: PAGE_SIZE }, signal }),
       );
       return pillars.sort((a, b) => (a.name < b.name ? -1 : 1));
     },
@@ -27,12 +27,12 @@ export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
   const { plain = [], policies } = useMemo(
     () =>
       Object.groupBy(loaded.data ?? [], (pillar) =>
-        definitionOf(pillar.name, pillar) ? 'policies' : 'plain',
+        toPolicyDefinition(pillar.name, pillar) ? 'policies' : 'plain',
       ),
     [loaded.data],
   );
   // No name prefix matches the empty name, so this tests for a role that covers all names.
-  const coversAll = mayOn('estate:read', { pillarenv, name: '' });
+  const coversAll = hasPermissionOn('estate:read', { pillarenv, name: '' });
   return (
     <section>
       {policies && (
@@ -65,17 +65,19 @@ export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
   );
 }
 
-function PillarList({ label, pillars }: { label: string; pillars: Item<'GET /pillars/for-target'>[] }) {
+function PillarList({ label, pillars }: { label: string; pillars: ListItem<'GET /pillars/for-target'>[] }) {
   return (
-    <List label={label} rows={pillars} onOpen={({ pid }) => go(linkTo(['pillars', pid]))}>
+    <List label={label} rows={pillars} onOpen={({ pid }) => navigate(linkTo(['pillars', pid]))}>
       {(pillar) => {
-        const definition = definitionOf(pillar.name, pillar);
+        const definition = toPolicyDefinition(pillar.name, pillar);
         return (
           <div class="pair">
             <b class="mono">
               <KeyName name={pillar.name} definition={definition} />
             </b>
-            <span class={definition ? undefined : 'mono'}>{definition?.summary ?? showBriefly(pillar)}</span>
+            <span class={definition ? undefined : 'mono'}>
+              {definition?.summary ?? formatShortValue(pillar)}
+            </span>
           </div>
         );
       }}

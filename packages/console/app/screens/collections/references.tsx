@@ -1,21 +1,21 @@
 // Previews a change to a collection on a sample of its minions, because the API does not check references for such
 // changes.
-import type { Request } from '@colonnade/api-client/operations';
+import type { OperationRequest } from '@colonnade/api-client/operations';
 import type { RulePreview } from '@colonnade/contracts';
-import { showName } from '@colonnade/value/json';
-import { call, seesEstate } from '../../api/client.ts';
+import { formatName } from '@colonnade/value/json';
+import { callApi, canReadEstate } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
-import type { Loaded } from '../../api/load.ts';
+import type { LoadState } from '../../api/load.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { findBroken } from '../minions/compare.ts';
+import { findBrokenReferences } from '../minions/compare.ts';
 import { readMinion } from '../minions/memberships.tsx';
-import { branchOf, type Tree } from './tree.ts';
+import { type CollectionsById, getPathFromRoot } from './tree.ts';
 
 /** The sample is small because each minion requires a merge. */
 const SAMPLE_SIZE = 10;
 const MAX_PATHS_SHOWN = 5;
 
-type PreviewRequest = NonNullable<Request<'POST /explain/preview'>['body']>;
+type PreviewRequest = NonNullable<OperationRequest<'POST /explain/preview'>['body']>;
 /** `tried` out of `total` minions were merged. `broken` lists those that would get no pillar. */
 type DryRunResult = {
   total: number;
@@ -28,7 +28,7 @@ type DryRunResult = {
  * Checks the minions that a rule would add to or remove from a collection.
  * @throws ApiError
  */
-export async function tryRule(
+export async function dryRunRule(
   collection: string,
   { joining, leaving }: RulePreview,
   signal: AbortSignal,
@@ -54,20 +54,20 @@ export async function tryRule(
  * Checks the minions in and below a collection as if it had a different parent.
  * @throws ApiError
  */
-export async function tryMove(
-  tree: Tree,
+export async function dryRunMove(
+  tree: CollectionsById,
   id: string,
   parent: string | null,
   signal: AbortSignal,
 ): Promise<DryRunResult> {
-  const { collections: counts } = await call('GET /counts', { signal });
-  const subtree = counts.filter((count) => count.minions > 0 && branchOf(tree, count.id).includes(id));
+  const { collections: counts } = await callApi('GET /counts', { signal });
+  const subtree = counts.filter((count) => count.minions > 0 && getPathFromRoot(tree, count.id).includes(id));
   // Start with the smallest collections, because one without children is certain to have direct members.
   const requests = subtree
     .toSorted((a, b) => a.minions - b.minions)
     .slice(0, SAMPLE_SIZE)
     .map((count) =>
-      call('GET /minions', { query: { collection: count.id, limit: String(SAMPLE_SIZE) }, signal }),
+      callApi('GET /minions', { query: { collection: count.id, limit: String(SAMPLE_SIZE) }, signal }),
     );
   const members = (await Promise.all(requests)).map(({ items }) => items);
   const moved = { collection_id: id, parent_id: parent };
@@ -101,14 +101,14 @@ async function previewSample(
   signal: AbortSignal,
 ): Promise<DryRunResult> {
   const outcomes = await Promise.allSettled(
-    sample.map((body) => call('POST /explain/preview', { body, signal })),
+    sample.map((body) => callApi('POST /explain/preview', { body, signal })),
   );
   const merges = outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
   if (merges.length === 0 && outcomes[0]?.status === 'rejected') throw outcomes[0].reason;
   const broken = merges
     .map(({ master, minion_id: id, keys }) => ({
       minion: getMinionKey({ master, id }),
-      paths: findBroken(keys),
+      paths: findBrokenReferences(keys),
     }))
     .filter(({ paths }) => paths.length > 0);
   const warnings = [...new Set(merges.flatMap((merge) => merge.warnings ?? []))];
@@ -116,8 +116,8 @@ async function previewSample(
 }
 
 /** Warns about minions that would get no pillar, and says how many were checked. */
-export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loaded<DryRunResult> }) {
-  if (!seesEstate())
+export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: LoadState<DryRunResult> }) {
+  if (!canReadEstate())
     return (
       <p class="faint">Your role does not let you check whether this breaks a reference for its minions.</p>
     );
@@ -131,8 +131,8 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
       {broken.length > 0 && (
         <p class="alarm" role="alert">
           <b>{formatCount(broken.length, 'minion')} would get no pillar:</b>{' '}
-          {broken.map(({ minion }) => showName(minion)).join(', ')}. Broken references:{' '}
-          {paths.slice(0, MAX_PATHS_SHOWN).map(showName).join(', ')}
+          {broken.map(({ minion }) => formatName(minion)).join(', ')}. Broken references:{' '}
+          {paths.slice(0, MAX_PATHS_SHOWN).map(formatName).join(', ')}
           {paths.length > MAX_PATHS_SHOWN && ` and ${paths.length - MAX_PATHS_SHOWN} more`}.
         </p>
       )}

@@ -1,20 +1,20 @@
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
-import { showName, type Value } from '@colonnade/value/json';
+import { formatName, type Value } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { type Collection, saveRule } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
 import { useIsHeld } from '../../api/safeguards.ts';
 import { useDebounced } from '../../lib/debounced.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { isSame } from '../../lib/values.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { isSameValue } from '../../lib/values.ts';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { Modal } from '../../parts/modal.tsx';
-import { announce } from '../../parts/toast.tsx';
-import { ReferenceCheck, tryRule } from './references.tsx';
+import { showToast } from '../../parts/toast.tsx';
+import { dryRunRule, ReferenceCheck } from './references.tsx';
 import { RuleGroup } from './rule-form.tsx';
-import { describeRule, readDraft, toDraft, usesInventory } from './rules.ts';
+import { describeRule, parseRuleDraft, toRuleDraft, usesInventory } from './rules.ts';
 
 const MAX_MINIONS_SHOWN = 12;
 
@@ -22,37 +22,37 @@ const MAX_MINIONS_SHOWN = 12;
 export function EditRule({ collection, onClose }: { collection: Collection; onClose: () => void }) {
   const { id } = collection;
   const stored = collection.rule as CollectionRule | undefined;
-  const [draft, setDraft] = useState(() => toDraft(stored));
-  const parsed = useMemo(() => readDraft(draft), [draft]);
+  const [draft, setDraft] = useState(() => toRuleDraft(stored));
+  const parsed = useMemo(() => parseRuleDraft(draft), [draft]);
   const { rule, fault } = parsed;
   const debounced = useDebounced(parsed);
   const preview = useLoad(
     (signal) => {
       if (debounced.fault !== undefined) return undefined;
       const body = { rule: debounced.rule ?? null };
-      return call('POST /collections/:id/rule/preview', { params: { id }, body, signal });
+      return callApi('POST /collections/:id/rule/preview', { params: { id }, body, signal });
     },
     [debounced],
   );
   const isCurrent = debounced === parsed && !preview.isStale;
   const matches = isCurrent ? preview.data : undefined;
-  const dryRun = useLoad((signal) => matches && tryRule(id, matches, signal), [matches]);
+  const dryRun = useLoad((signal) => matches && dryRunRule(id, matches, signal), [matches]);
   const isHeld = useIsHeld('any');
-  const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
+  const isChanged = rule !== stored && !isSameValue(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
-    announce(`The rule for ${showName(id)} was ${rule ? 'saved' : 'removed'}.`, () =>
+    showToast(`The rule for ${formatName(id)} was ${rule ? 'saved' : 'removed'}.`, () =>
       saveRule(saved, stored),
     );
     onClose();
   };
-  const title = `Membership rule for ${showName(id)}`;
+  const title = `Membership rule for ${formatName(id)}`;
   const clearButton = stored && draft.parts.length > 0 && (
     <Button onClick={() => setDraft({ ...draft, parts: [] })}>Remove all conditions</Button>
   );
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm
+      <ConfirmForm
         title={title}
         action={stored && draft.parts.length === 0 ? 'Remove the rule' : 'Save'}
         isHeld={isHeld}
@@ -83,7 +83,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
           )}
         </div>
         {matches && <ReferenceCheck trial={dryRun} />}
-      </Confirm>
+      </ConfirmForm>
     </Modal>
   );
 }
@@ -108,7 +108,7 @@ function MinionSummary({ words, count, minions, ...rest }: MinionSummaryProps) {
         {words} {formatCount(count, 'minion')}
         {count > 0 ? ': ' : '.'}
       </b>
-      {minions.slice(0, MAX_MINIONS_SHOWN).map(showName).join(', ')}
+      {minions.slice(0, MAX_MINIONS_SHOWN).map(formatName).join(', ')}
       {count > MAX_MINIONS_SHOWN && ` and ${formatNumber(count - MAX_MINIONS_SHOWN)} more`}
     </p>
   );

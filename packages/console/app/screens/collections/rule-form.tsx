@@ -3,14 +3,14 @@ import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import {
   type ConditionDraft,
-  FIELDS,
-  type Field,
+  FIELD_EXAMPLES,
   type GroupDraft,
-  MAX_DEPTH,
+  MAX_RULE_DEPTH,
   NEW_CONDITION,
-  OPS,
-  type Op,
+  OPERATOR_LABELS,
   type RuleDraft,
+  type RuleField,
+  type RuleOperator,
   takesPattern,
   takesValue,
 } from './rules.ts';
@@ -68,7 +68,7 @@ export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
           Add a condition
         </Button>
         {/* A group's conditions count as one more level of nesting. */}
-        {depth + 1 < MAX_DEPTH && (
+        {depth + 1 < MAX_RULE_DEPTH && (
           <Button
             class="link"
             onClick={() =>
@@ -101,23 +101,28 @@ function Condition({
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
       change({ [name]: currentTarget.value }),
   });
-  const setOp = (next: Op) => change({ op: next, text: next === 'in' ? text : (text.split('\n')[0] ?? '') });
+  const setOp = (next: RuleOperator) =>
+    change({ op: next, text: next === 'in' ? text : (text.split('\n')[0] ?? '') });
   return (
     <fieldset class="condition" aria-label="Condition">
       <select
         aria-label="Field"
         value={field}
-        onChange={({ currentTarget }) => change({ field: currentTarget.value as Field })}
+        onChange={({ currentTarget }) => change({ field: currentTarget.value as RuleField })}
       >
-        {Object.keys(FIELDS).map((name) => (
+        {Object.keys(FIELD_EXAMPLES).map((name) => (
           <option key={name}>{name}</option>
         ))}
       </select>
       {field === 'properties' && (
         <input aria-label="Property" placeholder="rack.row" {...getInputProps('path')} />
       )}
-      <select aria-label="Test" value={op} onChange={({ currentTarget }) => setOp(currentTarget.value as Op)}>
-        {Object.entries(OPS).map(([name, label]) => (
+      <select
+        aria-label="Test"
+        value={op}
+        onChange={({ currentTarget }) => setOp(currentTarget.value as RuleOperator)}
+      >
+        {Object.entries(OPERATOR_LABELS).map(([name, label]) => (
           <option key={name} value={name}>
             {label}
           </option>
@@ -134,7 +139,7 @@ function Condition({
         takesValue(op) && (
           <input
             aria-label={takesPattern(op) ? 'Pattern' : 'Value'}
-            placeholder={FIELDS[field]}
+            placeholder={FIELD_EXAMPLES[field]}
             {...getInputProps('text')}
           />
         )

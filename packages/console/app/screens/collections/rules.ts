@@ -1,16 +1,16 @@
 // Converts membership rules to readable text, and to and from form drafts.
 import type { CollectionRule, LIMITS, RULE_FIELDS, RuleCondition, RuleValue } from '@colonnade/contracts';
-import { escapeInvisible, orderedText, showName, tryJson } from '@colonnade/value/json';
+import { escapeInvisible, formatName, stringifyOrdered, tryParseJson } from '@colonnade/value/json';
 
-export const MAX_DEPTH: typeof LIMITS.ruleDepth = 4;
+export const MAX_RULE_DEPTH: typeof LIMITS.ruleDepth = 4;
 const MAX_CONDITIONS: typeof LIMITS.ruleConditions = 64;
 
 /** A field that a rule can test. `properties` also needs a path to the property. */
-export type Field = (typeof RULE_FIELDS)[number] | 'properties';
-export type Op = RuleCondition['op'];
+export type RuleField = (typeof RULE_FIELDS)[number] | 'properties';
+export type RuleOperator = RuleCondition['op'];
 
 /** The fields that a rule can test, each with an example value. */
-export const FIELDS: Record<Field, string> = {
+export const FIELD_EXAMPLES: Record<RuleField, string> = {
   minion_id: 'web-*',
   master: 'salt-east',
   hostname: 'db-*.example',
@@ -24,7 +24,7 @@ export const FIELDS: Record<Field, string> = {
   properties: '4, true or a string',
 };
 
-export const OPS: Record<Op, string> = {
+export const OPERATOR_LABELS: Record<RuleOperator, string> = {
   glob: 'matches',
   like: 'is like',
   eq: 'is',
@@ -39,7 +39,13 @@ export const OPS: Record<Op, string> = {
 };
 
 /** `stored` is kept until the user edits the condition, so that a rule is saved exactly as it was read. */
-export type ConditionDraft = { field: Field; path: string; op: Op; text: string; stored?: RuleCondition };
+export type ConditionDraft = {
+  field: RuleField;
+  path: string;
+  op: RuleOperator;
+  text: string;
+  stored?: RuleCondition;
+};
 /** `none` is stored as a `not` around an `any` or around a single part. */
 export type GroupDraft = { join: 'all' | 'any' | 'none'; parts: readonly RuleDraft[] };
 export type RuleDraft = ConditionDraft | GroupDraft;
@@ -50,8 +56,8 @@ export const NEW_CONDITION: ConditionDraft = { field: 'minion_id', path: '', op:
 export function describeRule(rule: CollectionRule, isInner = false): string {
   if ('field' in rule) {
     const format = isComparison(rule.op) ? String : formatRuleValue;
-    const values = listValues(rule).map((value) => showName(format(value)));
-    return `${escapeInvisible(rule.field)} ${OPS[rule.op]} ${values.join(', ')}`.trimEnd();
+    const values = listValues(rule).map((value) => formatName(format(value)));
+    return `${escapeInvisible(rule.field)} ${OPERATOR_LABELS[rule.op]} ${values.join(', ')}`.trimEnd();
   }
   if ('not' in rule) return `not (${describeRule(rule.not)})`;
   const [subrules, separator] = 'all' in rule ? [rule.all, ' and '] : [rule.any, ' or '];
@@ -60,7 +66,7 @@ export function describeRule(rule: CollectionRule, isInner = false): string {
 }
 
 /** The form always has a top-level group, even for one condition or none. */
-export function toDraft(rule: CollectionRule | undefined): GroupDraft {
+export function toRuleDraft(rule: CollectionRule | undefined): GroupDraft {
   const draft = rule === undefined ? NEW_CONDITION : toDraftNode(rule);
   return 'join' in draft ? draft : { join: 'all', parts: [draft] };
 }
@@ -71,13 +77,13 @@ function toDraftNode(rule: CollectionRule): RuleDraft {
   if ('not' in rule)
     return { join: 'none', parts: ('any' in rule.not ? rule.not.any : [rule.not]).map(toDraftNode) };
   const [, path] = /^properties\.(.*)$/su.exec(rule.field) ?? [];
-  const field = path === undefined ? (rule.field as Field) : 'properties';
+  const field = path === undefined ? (rule.field as RuleField) : 'properties';
   const text = listValues(rule).map(isTyped({ field, op: rule.op }) ? formatRuleValue : String);
   return { field, path: path ?? '', op: rule.op, text: text.join('\n'), stored: rule };
 }
 
 /** Returns the draft's rule, or its first validation error. A draft without conditions has neither. */
-export function readDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: string } {
+export function parseRuleDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: string } {
   const conditions = listConditions(draft);
   if (conditions.length > MAX_CONDITIONS)
     return { fault: `A rule can have at most ${MAX_CONDITIONS} conditions.` };
@@ -85,7 +91,9 @@ export function readDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: s
   if (problem !== undefined) return { fault: problem };
   if (conditions.length === 0) return {};
   const rule = toRule(draft);
-  return getDepth(rule) > MAX_DEPTH ? { fault: `A rule can have at most ${MAX_DEPTH} levels.` } : { rule };
+  return getDepth(rule) > MAX_RULE_DEPTH
+    ? { fault: `A rule can have at most ${MAX_RULE_DEPTH} levels.` }
+    : { rule };
 }
 
 function getDepth(rule: CollectionRule): number {
@@ -94,15 +102,15 @@ function getDepth(rule: CollectionRule): number {
   return 1 + Math.max(...('all' in rule ? rule.all : rule.any).map(getDepth));
 }
 
-function isComparison(op: Op): boolean {
+function isComparison(op: RuleOperator): boolean {
   return op === 'gt' || op === 'ge' || op === 'lt' || op === 'le';
 }
 
-export function takesPattern(op: Op): op is 'glob' | 'like' {
+export function takesPattern(op: RuleOperator): op is 'glob' | 'like' {
   return op === 'glob' || op === 'like';
 }
 
-export function takesValue(op: Op): boolean {
+export function takesValue(op: RuleOperator): boolean {
   return op !== 'exists' && op !== 'absent';
 }
 
@@ -168,11 +176,11 @@ function listValues(condition: RuleCondition): readonly RuleValue[] {
 
 /** Parses a number, boolean or quoted string as JSON, and takes anything else literally. */
 function parseRuleValue(text: string): RuleValue {
-  const value = tryJson(text)?.value;
+  const value = tryParseJson(text)?.value;
   return value === undefined || typeof value === 'object' ? text : value;
 }
 
 function formatRuleValue(value: RuleValue): string {
   const isPlain = typeof value === 'string' && /^[^,]+$/u.test(value) && parseRuleValue(value) === value;
-  return isPlain ? value : orderedText(value);
+  return isPlain ? value : stringifyOrdered(value);
 }

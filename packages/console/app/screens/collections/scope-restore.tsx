@@ -1,14 +1,14 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { write } from '../../api/write.ts';
+import { submitWrite } from '../../api/write.ts';
 import { formatCount, fromLocalInput, toLocalInput } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { useSafeguards } from '../../parts/safeguards.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 
 const GROUPS = [
   ['update', 'Will be reverted'],
@@ -23,7 +23,7 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
   const { data, error, isStale } = useLoad(
     (signal) =>
       restoreTime
-        ? call('POST /scopes/restore', { body: { pillarenv, at: restoreTime, dry_run: true }, signal })
+        ? callApi('POST /scopes/restore', { body: { pillarenv, at: restoreTime, dry_run: true }, signal })
         : undefined,
     [restoreTime],
   );
@@ -35,13 +35,13 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
     plan &&
     (async (reason: string) => {
       const request = { body: { pillarenv, at: BigInt(plan.at) }, headers: { 'if-match': plan.etag } };
-      await write('POST /scopes/restore', request, { pillarenv }, reason);
+      await submitWrite('POST /scopes/restore', request, { pillarenv }, reason);
       onClose();
-      announce(`${formatCount(count, 'pillar')} put back.`);
+      showToast(`${formatCount(count, 'pillar')} put back.`);
     });
   return (
-    <Confirm
-      title={`Put all pillars of ${showName(describeScope(pillarenv).name)} back`}
+    <ConfirmForm
+      title={`Put all pillars of ${formatName(describeScope(pillarenv).name)} back`}
       action={`Save ${formatCount(count, 'change')}`}
       isHeld={isHeld}
       onConfirm={count > 0 && !isBlocked && plan?.refusal === undefined ? save : undefined}
@@ -58,7 +58,7 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
       {GROUPS.filter(([group]) => plan?.[group].length).map(([group, label]) => (
         <p key={group}>
           <b>{label}:</b>{' '}
-          <span class="mono">{plan?.[group].map(({ name }) => showName(name)).join(', ')}</span>
+          <span class="mono">{plan?.[group].map(({ name }) => formatName(name)).join(', ')}</span>
         </p>
       ))}
       {plan && !isBlocked && (
@@ -75,6 +75,6 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
       )}
       {plan?.refusal && <p class="alarm">This would be refused: {plan.refusal}</p>}
       <ActionError error={error} />
-    </Confirm>
+    </ConfirmForm>
   );
 }

@@ -1,20 +1,24 @@
 import type { Collection } from '../../api/fleet.ts';
 
 /** The row for `base`, at the top of the tree, has no collection. */
-export type Branch = { collection?: Collection; depth: number };
-export type Tree = ReadonlyMap<string, Collection>;
+export type CollectionRow = { collection?: Collection; depth: number };
+export type CollectionsById = ReadonlyMap<string, Collection>;
 
 /**
  * Lists parents before their children. A collection whose parent the user may not see appears at the top level.
  * @param roleCollections collections to list, along with their ancestors, before their siblings
  */
-export function flatten(tree: Tree, roleCollections: readonly string[], hasBase: boolean): Branch[] {
-  const priorityIds = new Set(roleCollections.flatMap((id) => branchOf(tree, id)));
+export function flattenTree(
+  tree: CollectionsById,
+  roleCollections: readonly string[],
+  hasBase: boolean,
+): CollectionRow[] {
+  const priorityIds = new Set(roleCollections.flatMap((id) => getPathFromRoot(tree, id)));
   const sorted = [...tree.values()].sort(
     (a, b) => Number(priorityIds.has(b.id)) - Number(priorityIds.has(a.id)),
   );
   const children = Map.groupBy(sorted, ({ parent_id }) => (tree.has(parent_id ?? '') ? parent_id : null));
-  const listDescendants = (id: string | null, depth: number): Branch[] =>
+  const listDescendants = (id: string | null, depth: number): CollectionRow[] =>
     (children.get(id) ?? []).flatMap((collection) => [
       { collection, depth },
       ...listDescendants(collection.id, depth + 1),
@@ -23,6 +27,6 @@ export function flatten(tree: Tree, roleCollections: readonly string[], hasBase:
 }
 
 /** Returns the IDs of a collection and its ancestors, from the top down. */
-export function branchOf(tree: Tree, id: string | null): string[] {
-  return id === null ? [] : [...branchOf(tree, tree.get(id)?.parent_id ?? null), id];
+export function getPathFromRoot(tree: CollectionsById, id: string | null): string[] {
+  return id === null ? [] : [...getPathFromRoot(tree, tree.get(id)?.parent_id ?? null), id];
 }

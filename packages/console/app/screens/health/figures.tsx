@@ -1,11 +1,11 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { plural } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/words';
 import { DAY_MS, formatNumber } from '../../lib/format.ts';
 
 /** `isUrgent` marks a figure that needs attention. */
 type Stat = { label: string; value: number | string; isUrgent?: boolean };
 
-export function Figures({ report }: { report: HealthReport }) {
+export function HealthStats({ report }: { report: HealthReport }) {
   return (
     <ul class="figures" aria-label="Figures">
       {computeStats(report).map(({ label, value, isUrgent }) => (
@@ -30,15 +30,18 @@ function computeStats({ problems, services, streams, readers, ends }: HealthRepo
   const nextExpiry = ends.find(({ at }) => Date.parse(at) > Date.now());
   const days = nextExpiry && Math.floor((Date.parse(nextExpiry.at) - Date.now()) / DAY_MS);
   return [
-    { label: `${plural(urgentCount, 'problem')} now`, value: urgentCount, isUrgent: urgentCount > 0 },
+    { label: `${pluralize(urgentCount, 'problem')} now`, value: urgentCount, isUrgent: urgentCount > 0 },
     {
-      label: `${plural(upcomingCount, 'problem')} to fix soon`,
+      label: `${pluralize(upcomingCount, 'problem')} to fix soon`,
       value: upcomingCount,
       isUrgent: upcomingCount > 0,
     },
-    { label: plural(services.length, 'process responding', 'processes responding'), value: services.length },
+    {
+      label: pluralize(services.length, 'process responding', 'processes responding'),
+      value: services.length,
+    },
     { label: 'messages waiting', value: readers.reduce((sum, { waiting }) => sum + waiting, 0) },
     { label: 'of the fullest stream is used', value: `${Math.round(100 * maxUsage)} %` },
-    ...(days === undefined ? [] : [{ label: `${plural(days, 'day')} to the next expiry`, value: days }]),
+    ...(days === undefined ? [] : [{ label: `${pluralize(days, 'day')} to the next expiry`, value: days }]),
   ];
 }

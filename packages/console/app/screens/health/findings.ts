@@ -1,17 +1,17 @@
 import type { HealthProblem, HealthReport, PartName } from '@colonnade/contracts';
-import { may } from '../../api/client.ts';
+import { hasPermission } from '../../api/client.ts';
 import { linkTo } from '../../lib/address.ts';
 import { PARTS } from '../system/parts.ts';
-import { linkToView, VIEWS, type ViewId } from '../system/views.ts';
+import { linkToView, SYSTEM_VIEWS, type ViewId } from '../system/views.ts';
 
 /** The page on which a finding can be fixed or looked into. */
 export type Remedy = { label: string; link: string };
 /** A problem or a warning. `view` shows the part that it concerns. */
-export type Finding = { text: string; problem?: HealthProblem; view?: ViewId; remedy?: Remedy };
+export type DisplayedFinding = { text: string; problem?: HealthProblem; view?: ViewId; remedy?: Remedy };
 
 /** Lists the problems and then the warnings. One whose check has no page of its own leads to the view of its part. */
-export function listFindings({ problems, warnings = [], findings, parts }: HealthReport): Finding[] {
-  const toFinding = (text: string, problem?: HealthProblem): Finding => {
+export function listFindings({ problems, warnings = [], findings, parts }: HealthReport): DisplayedFinding[] {
+  const toFinding = (text: string, problem?: HealthProblem): DisplayedFinding => {
     const source = findings?.find((finding) => finding.text === text);
     // During an upgrade, an older pillar-api names only the parts of problems, and a newer one may have more parts.
     const part = source?.part ?? parts?.find((candidate) => candidate.problems.includes(text))?.name;
@@ -19,7 +19,7 @@ export function listFindings({ problems, warnings = [], findings, parts }: Healt
     const specificRemedy = problem?.proposal
       ? { label: 'Review and acknowledge it', link: linkTo(['proposals', problem.proposal]) }
       : source && findCheckRemedy(source.check, source.about);
-    return { text, problem, view, remedy: specificRemedy ?? (view && remedyIn(view)) };
+    return { text, problem, view, remedy: specificRemedy ?? (view && buildViewRemedy(view)) };
   };
   return [
     ...problems.map((problem) => toFinding(problem.title, problem)),
@@ -27,8 +27,8 @@ export function listFindings({ problems, warnings = [], findings, parts }: Healt
   ];
 }
 
-export function remedyIn(view: ViewId, item?: string): Remedy {
-  return { label: `Open ${item ?? VIEWS[view].tab}`, link: linkToView(view, item) };
+export function buildViewRemedy(view: ViewId, item?: string): Remedy {
+  return { label: `Open ${item ?? SYSTEM_VIEWS[view].tab}`, link: linkToView(view, item) };
 }
 
 function findCheckRemedy(check: string, subject: string): Remedy | undefined {
@@ -37,10 +37,10 @@ function findCheckRemedy(check: string, subject: string): Remedy | undefined {
     case 'filling_subscriber':
     case 'inbox':
     case 'webhook':
-      return remedyIn('events', subject);
+      return buildViewRemedy('events', subject);
     case 'waiting': {
       const [flow, service] = subject.split(' ');
-      return flow === 'inbox' ? remedyIn('events', service) : undefined;
+      return flow === 'inbox' ? buildViewRemedy('events', service) : undefined;
     }
     case 'failed_minions':
       return { label: 'Show these minions', link: linkTo(['minions'], { state: 'failed' }) };
@@ -55,9 +55,9 @@ function findCheckRemedy(check: string, subject: string): Remedy | undefined {
     case 'approvers':
     case 'expired_token':
     case 'token':
-      return may('token:read') ? { label: 'Open Tokens', link: linkTo(['tokens']) } : undefined;
+      return hasPermission('token:read') ? { label: 'Open Tokens', link: linkTo(['tokens']) } : undefined;
     case 'limit':
-      return remedyIn('masters');
+      return buildViewRemedy('masters');
     default:
       return undefined;
   }

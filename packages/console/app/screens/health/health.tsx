@@ -1,11 +1,11 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { call } from '../../api/client.ts';
-import { type Loaded, useLoad } from '../../api/load.ts';
+import { callApi } from '../../api/client.ts';
+import { type LoadState, useLoad } from '../../api/load.ts';
 import { Icon } from '../../parts/icon.tsx';
 import { Await } from '../../parts/states.tsx';
-import { listUnfinished } from '../system/rotation-state.ts';
+import { listUnfinishedRotations } from '../system/rotation-state.ts';
 import { linkToView } from '../system/views.ts';
-import { Figures } from './figures.tsx';
+import { HealthStats } from './figures.tsx';
 import { listFindings } from './findings.ts';
 import { Problems } from './problems.tsx';
 import { Timeline } from './timeline.tsx';
@@ -19,7 +19,7 @@ export function describeHealth(report: HealthReport | undefined): string | undef
 }
 
 /** The Health view: summary figures, current problems, and a timeline of the last day and the next 90 days. */
-export function Health({ report }: { report: Loaded<HealthReport> }) {
+export function Health({ report }: { report: LoadState<HealthReport> }) {
   return (
     <Await loaded={report} what="the health report">
       {(data) => <Report report={data} />}
@@ -28,12 +28,12 @@ export function Health({ report }: { report: Loaded<HealthReport> }) {
 }
 
 function Report({ report }: { report: HealthReport }) {
-  const keys = useLoad((signal) => call('GET /keys', { signal }), []).data?.items;
+  const keys = useLoad((signal) => callApi('GET /keys', { signal }), []).data?.items;
   return (
     <>
-      <Figures report={report} />
+      <HealthStats report={report} />
       <Problems findings={listFindings(report)}>
-        {listUnfinished(report.rotations).map(({ name }) => (
+        {listUnfinishedRotations(report.rotations).map(({ name }) => (
           <li key={name} class="busy">
             <Icon name="run" />
             <div>

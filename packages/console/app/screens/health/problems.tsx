@@ -2,18 +2,18 @@ import type { HealthProblem } from '@colonnade/contracts';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { useAction } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
-import { address, linkTo } from '../../lib/address.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
+import { linkTo, route } from '../../lib/address.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { startGeneration } from '../system/generations.tsx';
 import { linkToView } from '../system/views.ts';
-import { type Finding, type Remedy, remedyIn } from './findings.ts';
+import { buildViewRemedy, type DisplayedFinding, type Remedy } from './findings.ts';
 import { RunHooks } from './run-hooks.tsx';
 
 type ProblemsProps = {
-  findings: readonly Finding[];
+  findings: readonly DisplayedFinding[];
   /** More items for the same list. */
   children?: ComponentChildren;
 };
@@ -47,8 +47,9 @@ export function Problems({ findings, children }: ProblemsProps) {
 
 /** Links to a finding's page, unless that is already open. A finding without one leads to Health or the diagram. */
 export function RemedyLink({ remedy }: { remedy: Remedy | undefined }) {
-  const currentLink = linkTo(address.value.path);
-  const { label, link } = remedy ?? remedyIn(currentLink === linkToView('health') ? 'diagram' : 'health');
+  const currentLink = linkTo(route.value.path);
+  const { label, link } =
+    remedy ?? buildViewRemedy(currentLink === linkToView('health') ? 'diagram' : 'health');
   if (link === currentLink) return null;
   return (
     <a class="remedy" href={link}>
@@ -79,10 +80,10 @@ function ProblemItem({
         <p>{DETAIL_OVERRIDES.get(check) ?? detail}</p>
         {unknown && <p>Until then, these checks are unknown: {unknown.join(', ')}.</p>}
       </div>
-      {isGenerationProblem && mayEverywhere('pillar:write') && (
+      {isGenerationProblem && hasGlobalPermission('pillar:write') && (
         <Button onClick={() => action.run(() => startGeneration(true))}>Generate all policies again</Button>
       )}
-      {!isGenerationProblem && run && mayEverywhere('hook:run') && (
+      {!isGenerationProblem && run && hasGlobalPermission('hook:run') && (
         <Button onClick={() => setConfirming(true)}>Run the hooks again</Button>
       )}
       <RemedyLink remedy={remedy} />

@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
-import { call, hasStatus } from '../../api/client.ts';
+import { callApi, hasStatus } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 
 /** Runs all hooks of an event manually. The run history does not store variables, so the user reviews them first. */
 export function RunHooks({
@@ -20,7 +20,7 @@ export function RunHooks({
   if (data === undefined) return <ActionError error={error} />;
   const parameters = { ...data.parameters, ...overrides };
   const run = async () => {
-    const { status, results, fault } = await call('POST /hooks/:event/run', {
+    const { status, results, fault } = await callApi('POST /hooks/:event/run', {
       params: { event },
       body: { parameters },
     });
@@ -30,10 +30,10 @@ export function RunHooks({
         fault ?? `${lastResult?.hook} failed again, ${lastResult?.reason} ${lastResult?.message}`,
       );
     onClose();
-    announce(`The hooks of ${event} ran.`);
+    showToast(`The hooks of ${event} ran.`);
   };
   return (
-    <Confirm
+    <ConfirmForm
       title={`Run ${data.hooks.join(', ')} with these variables`}
       action="Run"
       onConfirm={run}
@@ -52,13 +52,13 @@ export function RunHooks({
           </label>
         ))}
       </div>
-    </Confirm>
+    </ConfirmForm>
   );
 }
 
 async function prepareRun(event: string, subject: string) {
   const { hooks = [], parameters: variables = [] } =
-    (await call('GET /hooks')).items.find((hookEvent) => hookEvent.event === event) ?? {};
+    (await callApi('GET /hooks')).items.find((hookEvent) => hookEvent.event === event) ?? {};
   const defaults = {
     COLONNADE_EVENT_ID: 'by-hand',
     COLONNADE_EVENT_TIME: new Date().toISOString(),
@@ -74,7 +74,7 @@ async function prepareRun(event: string, subject: string) {
 async function readMinionVariables(subject: string): Promise<Record<string, string>> {
   const [, master, id] = /\/masters\/([^/]+)\/minions\/([^/]+)/u.exec(subject) ?? [];
   if (master === undefined || id === undefined) return {};
-  const inventory = await call('GET /masters/:master/minions/:id/inventory', {
+  const inventory = await callApi('GET /masters/:master/minions/:id/inventory', {
     params: { master, id },
   }).catch((error) => (hasStatus(error, 404) ? undefined : Promise.reject(error)));
   const { hostname, agent_type, os, ips, roles } = inventory?.facts ?? {};

@@ -1,8 +1,15 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { call, type Item } from '../../api/client.ts';
+import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { linkTo } from '../../lib/address.ts';
-import { DAY_MS, formatClock, formatCount, formatExact, formatWhen, HOUR_MS } from '../../lib/format.ts';
+import {
+  DAY_MS,
+  formatCount,
+  formatDateTime,
+  formatShortTime,
+  formatTimeOfDay,
+  HOUR_MS,
+} from '../../lib/format.ts';
 import { Icon } from '../../parts/icon.tsx';
 
 /** The position of the current time on the timeline, in percent. */
@@ -13,11 +20,17 @@ const POLL_INTERVAL_MS = 30_000;
 type Mark = { at: string; text: string; hasFailed?: boolean };
 
 /** Shows the last day and the next 90 days, with a lane for each kind of event. */
-export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'GET /keys'>[] | undefined }) {
+export function Timeline({
+  report,
+  keys,
+}: {
+  report: HealthReport;
+  keys: ListItem<'GET /keys'>[] | undefined;
+}) {
   const queryKey = [report.problems.length];
-  const generations = useLoad((signal) => call('GET /generations', { signal }), queryKey, POLL_INTERVAL_MS)
+  const generations = useLoad((signal) => callApi('GET /generations', { signal }), queryKey, POLL_INTERVAL_MS)
     .data?.items;
-  const runs = useLoad((signal) => call('GET /hooks/runs', { signal }), queryKey, POLL_INTERVAL_MS).data
+  const runs = useLoad((signal) => callApi('GET /hooks/runs', { signal }), queryKey, POLL_INTERVAL_MS).data
     ?.items;
   const listExpiryMarks = (kind: string) =>
     report.ends
@@ -33,7 +46,7 @@ export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'G
             .map((hours) => hourMs - hours * HOUR_MS)
             .map((ms) => (
               <time key={ms} style={getPositionStyle(ms)}>
-                {formatClock(ms)}
+                {formatTimeOfDay(ms)}
               </time>
             ))}
           <time class="is" style={getPositionStyle(Date.now())}>
@@ -100,7 +113,7 @@ function Lane({
   const next = sorted.find(({ at }) => Date.parse(at) > Date.now());
   const nearest = next ?? sorted.at(-1);
   const summary = nearest
-    ? `${next ? 'Next' : 'Last'} ${noun} ${formatWhen(nearest.at)}`
+    ? `${next ? 'Next' : 'Last'} ${noun} ${formatShortTime(nearest.at)}`
     : marks
       ? 'Nothing to show'
       : 'Unknown';
@@ -119,7 +132,7 @@ function Lane({
           <i
             class={mark.hasFailed ? 'moment bad' : 'moment'}
             style={getPositionStyle(Date.parse(mark.at))}
-            title={`${mark.text}, ${formatExact(mark.at)}`}
+            title={`${mark.text}, ${formatDateTime(mark.at)}`}
           >
             {mark.hasFailed && <Icon name="failed" />}
             {mark === labeledMark && <span>{mark.text}</span>}

@@ -1,25 +1,33 @@
 import { useState } from 'preact/hooks';
-import { may } from '../../api/client.ts';
-import type { Version } from '../../api/pillars.ts';
-import { mayOn } from '../../api/rights.ts';
+import { hasPermission } from '../../api/client.ts';
+import type { PillarVersionView } from '../../api/pillars.ts';
+import { hasPermissionOn } from '../../api/rights.ts';
 import { openEditor } from '../../editor/task.ts';
-import { address, setQuery } from '../../lib/address.ts';
+import { route, setQuery } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { showBriefly } from '../../lib/values.ts';
+import { formatShortValue } from '../../lib/values.ts';
 import { Button } from '../../parts/controls.tsx';
-import { canRestore, PutBack, type Reversal } from '../../parts/put-back.tsx';
-import type { Drafts } from './drafts.tsx';
+import { canRestore, RestoreForm, type RestoreRequest } from '../../parts/put-back.tsx';
+import type { PreviewedDrafts } from './drafts.tsx';
 import type { KeyRow } from './rows.ts';
 
 const MAX_LABEL_CHARS = 22;
 
 /** The "Put back" and "Change" buttons, for users with write access. */
-export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Version[]; drafts: Drafts }) {
-  const [activeRestore, setActiveRestore] = useState<Reversal>();
-  const isPast = address.value.query.at !== undefined;
+export function Actions({
+  row,
+  versions,
+  drafts,
+}: {
+  row: KeyRow;
+  versions: PillarVersionView[];
+  drafts: PreviewedDrafts;
+}) {
+  const [activeRestore, setActiveRestore] = useState<RestoreRequest>();
+  const isPast = route.value.query.at !== undefined;
   const restoreRequest = isPast ? planRestoreToPast(row, versions) : planUndo(row, versions);
   const [winner] = row.layers;
-  const canChange = winner && !isPast && mayOn('pillar:write', { ...winner, name: row.name });
+  const canChange = winner && !isPast && hasPermissionOn('pillar:write', { ...winner, name: row.name });
   const pid = canChange ? winner.pid : undefined;
   const startRestore = () => {
     setQuery({ key: row.name });
@@ -34,11 +42,11 @@ export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Vers
     if (isSaved) setQuery({ at: undefined });
     focusOn('.why');
   };
-  if (activeRestore !== undefined) return <PutBack reversal={activeRestore} onClose={close} />;
-  if (!may('pillar:write')) return null;
+  if (activeRestore !== undefined) return <RestoreForm reversal={activeRestore} onClose={close} />;
+  if (!hasPermission('pillar:write')) return null;
   return (
     <div class="row actions">
-      {restoreRequest && mayOn('pillar:write', restoreRequest.seen) && (
+      {restoreRequest && hasPermissionOn('pillar:write', restoreRequest.seen) && (
         <Button class="main" onClick={startRestore}>
           {formatRestoreLabel(restoreRequest)}
         </Button>
@@ -52,7 +60,10 @@ export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Vers
  * Works out how to undo a pillar's last change: by restoring the previous version, or by removing a new pillar that
  * overrides another.
  */
-function planUndo({ change, layers, isMerged }: KeyRow, versions: Version[]): Reversal | undefined {
+function planUndo(
+  { change, layers, isMerged }: KeyRow,
+  versions: PillarVersionView[],
+): RestoreRequest | undefined {
   const index = versions.findIndex(({ clock }) => clock === layers[0]?.version);
   const [current, desired] = change ? [change, change.previous] : [versions[index], versions[index + 1]];
   const pid = (change ?? layers[0])?.pid;
@@ -65,7 +76,10 @@ function planUndo({ change, layers, isMerged }: KeyRow, versions: Version[]): Re
     : undefined;
 }
 
-function planRestoreToPast({ layers: [winner], tone }: KeyRow, versions: Version[]): Reversal | undefined {
+function planRestoreToPast(
+  { layers: [winner], tone }: KeyRow,
+  versions: PillarVersionView[],
+): RestoreRequest | undefined {
   const [current] = versions;
   const desired = versions.find(({ clock }) => clock === winner?.version);
   return tone && winner?.pid && current && desired && canRestore(current, desired)
@@ -73,8 +87,8 @@ function planRestoreToPast({ layers: [winner], tone }: KeyRow, versions: Version
     : undefined;
 }
 
-function formatRestoreLabel({ wanted, inherited }: Reversal): string {
+function formatRestoreLabel({ wanted, inherited }: RestoreRequest): string {
   const holder = wanted ?? inherited ?? {};
-  const text = showBriefly(holder);
+  const text = formatShortValue(holder);
   return `Put back ${holder.is_secret || text.length > MAX_LABEL_CHARS ? `the ${wanted ? 'earlier' : 'inherited'} value` : text}`;
 }

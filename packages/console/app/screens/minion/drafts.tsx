@@ -1,12 +1,12 @@
-import { orderedText } from '@colonnade/value/json';
+import { stringifyOrdered } from '@colonnade/value/json';
 import { useComputed } from '@preact/signals';
 import { useMemo, useState } from 'preact/hooks';
 import { ApiError, hasStatus } from '../../api/client.ts';
 import { refresh, useAction } from '../../api/load.ts';
-import { restore } from '../../api/pillars.ts';
-import { ifProposed, writeEach } from '../../api/write.ts';
-import { allDrafts, dropDraft } from '../../editor/drafts.ts';
-import { type Change, saveChange } from '../../editor/save.ts';
+import { restorePillar } from '../../api/pillars.ts';
+import { catchProposed, writeEach } from '../../api/write.ts';
+import { dropDraft, listDrafts } from '../../editor/drafts.ts';
+import { type PendingChange, saveChange } from '../../editor/save.ts';
 import type { MinionId } from '../../editor/task.ts';
 import { describeDraft } from '../../editor/waiting.tsx';
 import { linkTo } from '../../lib/address.ts';
@@ -14,43 +14,45 @@ import { formatCount } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
 import { useReason } from '../../parts/reason.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { announce, announceProposed } from '../../parts/toast.tsx';
+import { showProposedToast, showToast } from '../../parts/toast.tsx';
 
 /** The drafts that a minion's screen previews as if they were saved. */
-export type Drafts = { minion: MinionId; all: readonly Change[] };
+export type PreviewedDrafts = { minion: MinionId; all: readonly PendingChange[] };
 
-export function useDrafts(minion: MinionId): Drafts {
+export function useDrafts(minion: MinionId): PreviewedDrafts {
   // Typing in another draft must not reload the preview.
   const previewKey = useComputed(() =>
-    orderedText(listPreviewedChanges(minion).map(({ pillar, value }) => [pillar.pid, pillar.etag, value])),
+    stringifyOrdered(
+      listPreviewedChanges(minion).map(({ pillar, value }) => [pillar.pid, pillar.etag, value]),
+    ),
   );
   return useMemo(() => ({ minion, all: listPreviewedChanges(minion) }), [previewKey.value]);
 }
 
-function listPreviewedChanges({ master, minion_id }: MinionId): Change[] {
-  return allDrafts().flatMap(({ preview }) =>
+function listPreviewedChanges({ master, minion_id }: MinionId): PendingChange[] {
+  return listDrafts().flatMap(({ preview }) =>
     preview?.minion.master === master && preview.minion.minion_id === minion_id ? [preview.change] : [],
   );
 }
 
-function discardChange({ pillar }: Change): void {
+function discardChange({ pillar }: PendingChange): void {
   dropDraft({ kind: 'change', pid: pillar.pid });
 }
 
 /** Lists unsaved changes and saves them one at a time. Any that are not saved remain as drafts. */
-export function Tray({ drafts }: { drafts: Drafts }) {
+export function DraftTray({ drafts }: { drafts: PreviewedDrafts }) {
   const { run, error } = useAction();
   const { reason, field } = useReason('Reason (optional)');
-  const [proposed, setProposed] = useState<{ id: string; change: Change }[]>([]);
+  const [proposed, setProposed] = useState<{ id: string; change: PendingChange }[]>([]);
   const saveAll = async () => {
     const undos: (() => Promise<unknown>)[] = [];
     const ids = proposed.map(({ id }) => id);
-    const saveOne = async (change: Change) => {
+    const saveOne = async (change: PendingChange) => {
       const { pillar } = change;
       await saveChange(change, reason ?? '')
-        .then(({ clock }) => undos.push(() => restore(pillar, clock, pillar.clock)))
+        .then(({ clock }) => undos.push(() => restorePillar(pillar, clock, pillar.clock)))
         .catch(
-          ifProposed((id) => {
+          catchProposed((id) => {
             ids.push(id);
             setProposed((earlier) => [...earlier, { id, change }]);
           }),
@@ -65,8 +67,8 @@ export function Tray({ drafts }: { drafts: Drafts }) {
       await writeEach(drafts.all.map((change) => () => saveOne(change)));
     } finally {
       // Report the writes that succeeded, even if a later one failed.
-      if (ids.length > 0) announceProposed(ids, undos.length);
-      else if (undos.length > 0) announce(`${formatCount(undos.length, 'change')} saved.`, undos);
+      if (ids.length > 0) showProposedToast(ids, undos.length);
+      else if (undos.length > 0) showToast(`${formatCount(undos.length, 'change')} saved.`, undos);
       else refresh();
     }
   };

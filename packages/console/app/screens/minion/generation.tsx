@@ -1,11 +1,11 @@
-import type { Explained } from '@colonnade/contracts';
+import type { ExplainResponse } from '@colonnade/contracts';
 import { useMemo, useState } from 'preact/hooks';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { linkTo } from '../../lib/address.ts';
-import { formatCount, formatExact } from '../../lib/format.ts';
+import { formatCount, formatDateTime } from '../../lib/format.ts';
 
-type Generation = Explained['generation'];
+type Generation = ExplainResponse['generation'];
 
 const POLL_INTERVAL_MS = 3000;
 
@@ -13,8 +13,8 @@ const POLL_INTERVAL_MS = 3000;
  * Returns the minion's generation and the pillars waiting for the next one. Generations are not in the change stream,
  * so this polls while any pillars are waiting.
  */
-export function useGeneration(current: Explained | undefined) {
-  const [polled, setPolled] = useState<{ of: Explained; generation: Generation }>();
+export function useGeneration(current: ExplainResponse | undefined) {
+  const [polled, setPolled] = useState<{ of: ExplainResponse; generation: Generation }>();
   const generation = (polled?.of === current ? polled : current)?.generation;
   const waiting = useMemo(
     () => new Set(generation && 'waiting' in generation ? generation.waiting : []),
@@ -25,7 +25,7 @@ export function useGeneration(current: Explained | undefined) {
     async (signal) => {
       if (current === undefined || !isPending) return;
       const query = { master: current.master, minion_id: current.minion_id, values: 'omit' } as const;
-      setPolled({ of: current, generation: (await call('GET /explain', { query, signal })).generation });
+      setPolled({ of: current, generation: (await callApi('GET /explain', { query, signal })).generation });
     },
     [isPending],
     isPending ? POLL_INTERVAL_MS : undefined,
@@ -52,7 +52,7 @@ export function GenerationLine({ generation }: { generation: NonNullable<Generat
       The minion {waiting.length > 0 && id !== null && 'still '}gets{' '}
       {id === null ? 'no pillar before its first ' : 'the '}
       <a href={linkTo(['activity'], { show: 'generations' })}>generation</a>
-      {id !== null && ` of ${formatExact(id)}`}. {reason && `Cause: ${reason}`}
+      {id !== null && ` of ${formatDateTime(id)}`}. {reason && `Cause: ${reason}`}
     </p>
   );
 }

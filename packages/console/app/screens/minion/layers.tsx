@@ -1,14 +1,14 @@
-import { isGeneratedName, mayGiveSecret, outlineOf, sealedIn } from '@colonnade/value/outline';
-import { mayOn } from '../../api/rights.ts';
-import { type CreateTask, openEditor, type Task } from '../../editor/task.ts';
-import { address, linkTo, setQuery } from '../../lib/address.ts';
+import { canYieldSecret, isGeneratedName, listSealedFields, valueToOutline } from '@colonnade/value/outline';
+import { hasPermissionOn } from '../../api/rights.ts';
+import { type CreateTask, type EditorTask, openEditor } from '../../editor/task.ts';
+import { linkTo, route, setQuery } from '../../lib/address.ts';
 import { formatAgo } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { isWholeSecret, showBriefly } from '../../lib/values.ts';
+import { formatShortValue, isWholeSecret } from '../../lib/values.ts';
 import { Button } from '../../parts/controls.tsx';
-import { takesNewPillars } from '../../parts/new-pillar.tsx';
-import type { Drafts } from './drafts.tsx';
-import { type KeyRow, roleOf } from './rows.ts';
+import { acceptsNewPillars } from '../../parts/new-pillar.tsx';
+import type { PreviewedDrafts } from './drafts.tsx';
+import { getScopeRole, type KeyRow } from './rows.ts';
 
 const ROLE_LABELS = {
   won: 'in force',
@@ -20,11 +20,11 @@ const ROLE_LABELS = {
   unset: '',
 };
 
-type LayersProps = { row: KeyRow; scopes: string[]; drafts: Drafts };
+type LayersProps = { row: KeyRow; scopes: string[]; drafts: PreviewedDrafts };
 
 /** Lists a pillar's layers, most specific first. Each can be changed, or set if it has no value. */
 export function Layers({ row, scopes, drafts }: LayersProps) {
-  const open = (task: Task) => {
+  const open = (task: EditorTask) => {
     setQuery({ key: row.name });
     openEditor({ task, minion: drafts.minion });
   };
@@ -53,7 +53,7 @@ export function Layers({ row, scopes, drafts }: LayersProps) {
 }
 
 function LayerLine({ row, scope }: { row: KeyRow; scope: string }) {
-  const role = roleOf(row, scope);
+  const role = getScopeRole(row, scope);
   const layer = row.layers.find(({ pillarenv }) => pillarenv === scope);
   const { name, short } = describeScope(scope);
   return (
@@ -64,7 +64,7 @@ function LayerLine({ row, scope }: { row: KeyRow; scope: string }) {
     >
       <b>{short}</b>
       {layer ? (
-        <span class="mono">{showBriefly(role === 'draft' ? (row.shown ?? layer) : layer)}</span>
+        <span class="mono">{formatShortValue(role === 'draft' ? (row.shown ?? layer) : layer)}</span>
       ) : (
         <span>not set</span>
       )}
@@ -74,13 +74,14 @@ function LayerLine({ row, scope }: { row: KeyRow; scope: string }) {
 }
 
 /** Returns the editor task that the user may start on a layer, if any. */
-function findEditorTask(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefined {
+function findEditorTask(row: KeyRow, pillarenv: string, scopes: string[]): EditorTask | undefined {
   const { name } = row;
-  const isPast = address.value.query.at !== undefined;
-  if (isPast || isGeneratedName(name) || !mayOn('pillar:write', { pillarenv, name })) return undefined;
+  const isPast = route.value.query.at !== undefined;
+  if (isPast || isGeneratedName(name) || !hasPermissionOn('pillar:write', { pillarenv, name }))
+    return undefined;
   const pid = row.layers.find((layer) => layer.pillarenv === pillarenv)?.pid;
   if (pid) return { kind: 'change', pid };
-  if (!takesNewPillars(pillarenv)) return undefined;
+  if (!acceptsNewPillars(pillarenv)) return undefined;
   return {
     kind: 'create',
     pillarenv,
@@ -98,18 +99,18 @@ function getInheritedValue(
 ): Pick<CreateTask, 'start' | 'inherits' | 'hidden' | 'secretsBelow' | 'hiddenBelow'> {
   const lowerLayers = layers.filter(({ pillarenv }) => lowerScopes.includes(pillarenv));
   const [nearest] = lowerLayers;
-  const hasSecretFields = layers.some(({ outline }) => sealedIn(outline ?? null).length > 0);
+  const hasSecretFields = layers.some(({ outline }) => listSealedFields(outline ?? null).length > 0);
   const hidden = (isMerged ? lowerLayers : lowerLayers.slice(0, 1)).some((layer) => layer.hidden);
   if (isWholeSecret(nearest ?? layers[0] ?? {})) return { inherits: 'secret', hidden };
   const isAllBelow = isMerged && lowerLayers.length === layers.length && !shown?.is_secret;
   const value = isAllBelow && shown?.value !== undefined ? shown.value : nearest?.value;
   return {
-    start: nearest?.outline ?? (value === undefined ? undefined : outlineOf(value)),
+    start: nearest?.outline ?? (value === undefined ? undefined : valueToOutline(value)),
     inherits: hasSecretFields || layers.some(isWholeSecret) ? 'secret fields' : undefined,
     hidden,
     secretsBelow: lowerLayers
       .slice(1)
-      .filter((layer) => isWholeSecret(layer) || mayGiveSecret(layer.outline ?? null))
+      .filter((layer) => isWholeSecret(layer) || canYieldSecret(layer.outline ?? null))
       .map(({ pillarenv }) => pillarenv),
     hiddenBelow: hidden ? [] : lowerLayers.filter((layer) => layer.hidden).map(({ pillarenv }) => pillarenv),
   };

@@ -1,24 +1,24 @@
 import { minionEnv } from '@colonnade/contracts/pillarenv';
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
 import { hasChanged } from '../../api/live.ts';
 import { refresh } from '../../api/load.ts';
-import { address, linkTo } from '../../lib/address.ts';
-import { describeScope, hostOf } from '../../lib/scopes.ts';
+import { linkTo, route } from '../../lib/address.ts';
+import { describeScope, getShortHostname } from '../../lib/scopes.ts';
 import { isStop } from '../../lib/values.ts';
-import { Chip, CollectionLinks, Filter, News } from '../../parts/controls.tsx';
+import { Chip, CollectionLinks, FilterInput, UpdatesButton } from '../../parts/controls.tsx';
 import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Memberships } from '../minions/memberships.tsx';
 import { StateLine } from '../minions/state.tsx';
-import { choose } from './choice.ts';
-import { type Drafts, Tray, useDrafts } from './drafts.tsx';
+import { selectPillar } from './choice.ts';
+import { DraftTray, type PreviewedDrafts, useDrafts } from './drafts.tsx';
 import { GenerationLine } from './generation.tsx';
 import { Policies } from './policies.tsx';
-import { Rail } from './rail.tsx';
-import { type KeyRow, missingRow, type Pillars } from './rows.ts';
+import { MinionTimeline } from './rail.tsx';
+import { buildMissingRow, type KeyRow, type MinionPillars } from './rows.ts';
 import { KeyTable } from './table.tsx';
 import { useMinion } from './use-minion.ts';
-import { Why } from './why.tsx';
+import { ExplainPanel } from './why.tsx';
 
 const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
   { label: 'All', has: () => true },
@@ -45,23 +45,23 @@ export function Minion({ master, id }: { master: string; id: string }) {
       <BrokenReferences rows={rows.data ?? []} />
       <StateLine master={master} id={id} />
       {generation && <GenerationLine generation={generation} />}
-      <Rail changes={changes} span={span} isPreview={drafts.all.length > 0} />
+      <MinionTimeline changes={changes} span={span} isPreview={drafts.all.length > 0} />
       <div class="split" aria-busy={rows.isStale}>
-        {address.value.query.show === 'policies' && policies ? (
+        {route.value.query.show === 'policies' && policies ? (
           <Policies {...policies} />
         ) : (
           <Keys minion={minion} drafts={drafts} />
         )}
-        <News text={isOutdated && 'Something changed. Show it'} onShow={refresh} />
+        <UpdatesButton text={isOutdated && 'Something changed. Show it'} onShow={refresh} />
       </div>
-      {drafts.all.length > 0 && <Tray drafts={drafts} />}
+      {drafts.all.length > 0 && <DraftTray drafts={drafts} />}
     </div>
   );
 }
 
-function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts: Drafts }) {
+function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts: PreviewedDrafts }) {
   const { rows, now, span, notice } = minion;
-  const { key, q = '', show, front } = address.value.query;
+  const { key, q = '', show, front } = route.value.query;
   const visible = useMemo(() => {
     const view = VIEWS.find((candidate) => candidate.id === show);
     return (
@@ -71,7 +71,9 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
     );
   }, [rows.data, q, show]);
   const isMissing = key !== undefined && rows.data?.every(({ name }) => name !== key);
-  const selected = isMissing ? missingRow(key) : (visible.find(({ name }) => name === key) ?? visible[0]);
+  const selected = isMissing
+    ? buildMissingRow(key)
+    : (visible.find(({ name }) => name === key) ?? visible[0]);
   const scopes = useMemo(() => omitEmptyScopes(now?.scopes ?? [], rows.data ?? []), [now, rows.data]);
   return (
     <>
@@ -84,13 +86,13 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
         notice={notice}
       />
       {selected && !rows.error && (
-        <Why
+        <ExplainPanel
           key={selected.name}
           row={selected}
           scopes={scopes}
           drafts={drafts}
           isOpen={key !== undefined && front !== 'list'}
-          onClose={() => choose(selected.name)}
+          onClose={() => selectPillar(selected.name)}
         />
       )}
     </>
@@ -115,8 +117,8 @@ function BrokenReferences({ rows }: { rows: readonly KeyRow[] }) {
       {broken.every(({ marker }) => isStop(marker)) ? 'Stopped by the export' : 'Broken'}:{' '}
       {broken.slice(0, MAX_BROKEN_SHOWN).map(({ name, path }) => (
         <>
-          <a class="mono" href={linkTo(address.value.path, { ...address.value.query, key: name })}>
-            {showName(path === '' ? name : `${name}:${path}`)}
+          <a class="mono" href={linkTo(route.value.path, { ...route.value.query, key: name })}>
+            {formatName(path === '' ? name : `${name}:${path}`)}
           </a>{' '}
         </>
       ))}
@@ -125,10 +127,10 @@ function BrokenReferences({ rows }: { rows: readonly KeyRow[] }) {
   );
 }
 
-type TitleProps = { master: string; id: string; now?: Pillars; rows?: KeyRow[]; policies?: number };
+type TitleProps = { master: string; id: string; now?: MinionPillars; rows?: KeyRow[]; policies?: number };
 
 function Title({ master, id, now, rows, policies }: TitleProps) {
-  const host = hostOf(id);
+  const host = getShortHostname(id);
   const memberships = now?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
   // Count pillars that the minion doesn't have only in the waiting view, because a deletion can be waiting for a
   // generation.
@@ -151,16 +153,16 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
         )}
       </p>
       <div class="tools">
-        <Filter
+        <FilterInput
           label="Filter pillars"
-          isOff={policies !== undefined && address.value.query.show === 'policies'}
+          isOff={policies !== undefined && route.value.query.show === 'policies'}
         />
         {VIEWS.filter((view) => view.id !== 'waiting' || now?.generation).map((view) => (
           <Chip key={view.label} id={view.id} label={view.label} count={countRows(view)} />
         ))}
         {policies !== undefined && <Chip id="policies" label="Policies" count={policies} />}
         <Memberships master={master} id={id} />
-        {address.value.query.at === undefined && (
+        {route.value.query.at === undefined && (
           <NewPillarButton pillarenv={minionEnv(id, master)} scopes={now?.scopes} />
         )}
       </div>

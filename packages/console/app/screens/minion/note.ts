@@ -1,9 +1,9 @@
 import { isRotation } from '@colonnade/value/changes';
-import { contrast } from '../../lib/changes.ts';
-import { type Holder, showBriefly } from '../../lib/values.ts';
+import { describeOtherValue } from '../../lib/changes.ts';
+import { formatShortValue, type ValueHolder } from '../../lib/values.ts';
 
-type Row = { shown: Holder | undefined; layers: readonly Holder[]; isMerged?: boolean };
-type Version = Holder & { name: string };
+type Row = { shown: ValueHolder | undefined; layers: readonly ValueHolder[]; isMerged?: boolean };
+type Version = ValueHolder & { name: string };
 
 /**
  * Builds the note shown next to a recently changed value. If the minion's previous value is known, the note says "was"
@@ -22,11 +22,11 @@ export function describeChange(
   if (previous === undefined && op !== 'create') return 'changed';
   const before = previous?.op === 'delete' ? undefined : previous;
   // A deleted layer may have been merged with those that remain.
-  if (op === 'delete' && before) return `${layer} had ${showBriefly(before)}`;
+  if (op === 'delete' && before) return `${layer} had ${formatShortValue(before)}`;
   if (before && isRotation(before.outline, change.outline))
     return `${isMerged || !isLatest ? `in ${layer}, ` : ''}was a different generated value`;
   if (isMerged || !isLatest)
-    return before ? `in ${layer}, ${contrast(change, 'was', before)}` : `new in ${layer}`;
+    return before ? `in ${layer}, ${describeOtherValue(change, 'was', before)}` : `new in ${layer}`;
   const previousValue = before ?? layers[1];
-  return previousValue === undefined ? 'new' : contrast(shown ?? {}, 'was', previousValue);
+  return previousValue === undefined ? 'new' : describeOtherValue(shown ?? {}, 'was', previousValue);
 }

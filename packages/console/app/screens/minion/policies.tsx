@@ -1,5 +1,5 @@
 import type { ExplainedPolicies } from '@colonnade/contracts';
-import { address, linkTo } from '../../lib/address.ts';
+import { linkTo, route } from '../../lib/address.ts';
 
 type DirectiveUse = ExplainedPolicies['order'][number]['directives'][number];
 
@@ -60,6 +60,6 @@ function Directive({
 }
 
 function KeyLink({ name, text }: { name: string; text: string }) {
-  const { path, query } = address.value;
+  const { path, query } = route.value;
   return <a href={linkTo(path, { ...query, show: undefined, q: name, key: name })}>{text}</a>;
 }

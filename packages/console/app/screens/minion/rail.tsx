@@ -1,19 +1,23 @@
 import { useState } from 'preact/hooks';
-import { address, setQuery } from '../../lib/address.ts';
-import { DAY_MS, formatClock, formatDay, formatExact, HOUR_MS } from '../../lib/format.ts';
+import { route, setQuery } from '../../lib/address.ts';
+import { DAY_MS, formatDateTime, formatDay, formatTimeOfDay, HOUR_MS } from '../../lib/format.ts';
 import { useShortcuts } from '../../lib/keyboard.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
-import type { Change } from './rows.ts';
-import { SPANS } from './use-minion.ts';
+import type { MinionPillarChange } from './rows.ts';
+import { TIME_SPANS } from './use-minion.ts';
 
 const SLIDER_STEPS = 720;
 
-type MinionTimelineProps = { changes: readonly Change[]; span: (typeof SPANS)[number]; isPreview: boolean };
+type MinionTimelineProps = {
+  changes: readonly MinionPillarChange[];
+  span: (typeof TIME_SPANS)[number];
+  isPreview: boolean;
+};
 
 /** A minion's timeline, with a mark for each change and a slider to go back in time. */
-export function Rail({ changes, span, isPreview }: MinionTimelineProps) {
-  const { at } = address.value.query;
+export function MinionTimeline({ changes, span, isPreview }: MinionTimelineProps) {
+  const { at } = route.value.query;
   const presentLabel = isPreview ? 'As it would be' : 'As it is now';
   const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at);
   /** The moment just before each change, newest first. */
@@ -29,7 +33,7 @@ export function Rail({ changes, span, isPreview }: MinionTimelineProps) {
         value={span.id}
         onChange={({ currentTarget }) => setQuery({ span: currentTarget.value })}
       >
-        {SPANS.toSorted((a, b) => a.ms - b.ms).map(({ id, label }) => (
+        {TIME_SPANS.toSorted((a, b) => a.ms - b.ms).map(({ id, label }) => (
           <option key={id} value={id}>
             {label}
           </option>
@@ -49,7 +53,7 @@ export function Rail({ changes, span, isPreview }: MinionTimelineProps) {
       </Button>
       <div class="told">
         <p role="status">
-          {at === undefined ? presentLabel : `As it was ${formatExact(at)}`}
+          {at === undefined ? presentLabel : `As it was ${formatDateTime(at)}`}
           {at !== undefined && <small>Tasks show their current state</small>}
         </p>
         {at !== undefined && <Button onClick={showTime}>Back to now</Button>}
@@ -64,7 +68,7 @@ function Track({ stops, spanMs, atMs }: { stops: number[]; spanMs: number; atMs:
   const toFraction = (ms: number) => Math.max(0, Math.min(1, (ms - startMs) / spanMs));
   const getPositionStyle = (ms: number) => ({ left: `${100 * toFraction(ms)}%` });
   const stepToTime = (step: number) => startMs + (spanMs * step) / SLIDER_STEPS;
-  const format = spanMs > DAY_MS ? formatDay : formatClock;
+  const format = spanMs > DAY_MS ? formatDay : formatTimeOfDay;
   return (
     <div class="track">
       {computeLabelTimes(startMs, spanMs).map((ms) => (
@@ -81,7 +85,7 @@ function Track({ stops, spanMs, atMs }: { stops: number[]; spanMs: number; atMs:
       <input
         type="range"
         aria-label="Time"
-        aria-valuetext={Number.isFinite(atMs) ? formatExact(atMs) : 'now'}
+        aria-valuetext={Number.isFinite(atMs) ? formatDateTime(atMs) : 'now'}
         max={SLIDER_STEPS}
         value={draggedStep ?? Math.round(SLIDER_STEPS * toFraction(atMs))}
         onInput={({ currentTarget }) => setDraggedStep(currentTarget.valueAsNumber)}

@@ -1,24 +1,24 @@
-import type { Explained } from '@colonnade/contracts';
+import type { ExplainResponse } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
 import { isGeneratedName } from '@colonnade/value/outline';
-import type { Item } from '../../api/client.ts';
-import { contrast, showChange } from '../../lib/changes.ts';
-import { definitionOf } from '../../lib/policies.ts';
+import type { ListItem } from '../../api/client.ts';
+import { describeOtherValue, formatChange } from '../../lib/changes.ts';
+import { toPolicyDefinition } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { type Holder, isSame } from '../../lib/values.ts';
-import { indexLatest } from './latest.ts';
+import { isSameValue, type ValueHolder } from '../../lib/values.ts';
+import { createLatestChangeCheck } from './latest.ts';
 import { describeChange } from './note.ts';
 
-type Key = Explained['keys'][number];
+type Key = ExplainResponse['keys'][number];
 type Layer = Key['winner'];
-export type Change = Item<'GET /masters/:master/minions/:id/changes'>;
+export type MinionPillarChange = ListItem<'GET /masters/:master/minions/:id/changes'>;
 /** `hasValues` is false while only the names are loaded, or if the values are too large for one response. */
-export type Pillars = Explained & { hasValues: boolean };
+export type MinionPillars = ExplainResponse & { hasValues: boolean };
 
 export type KeyRow = {
   name: string;
   /** Undefined if the minion does not have the pillar at the time shown. */
-  shown: Holder | undefined;
+  shown: ValueHolder | undefined;
   /** The winning layer comes first. */
   layers: Layer[];
   /** Whether the layers are merged, in which case `paths` says which layer provides each nested key. */
@@ -28,13 +28,13 @@ export type KeyRow = {
   tone?: 'fresh' | 'past' | 'draft';
   note?: string;
   /** The last change that determined the value. */
-  change?: Change;
+  change?: MinionPillarChange;
   /** Whether the pillar has been saved but is still waiting for a generation to deliver it to the minion. */
   isWaiting?: boolean;
 };
 
 /** Builds rows for the current pillars. Recently changed ones come first, newest on top. */
-export function rowsOfNow(current: Pillars, changes: readonly Change[]): KeyRow[] {
+export function buildCurrentRows(current: MinionPillars, changes: readonly MinionPillarChange[]): KeyRow[] {
   const rows = indexRowsByName(current);
   const changed = new Map<string, KeyRow>();
   const getRank = (location: { pillarenv: string } | undefined) =>
@@ -42,11 +42,11 @@ export function rowsOfNow(current: Pillars, changes: readonly Change[]): KeyRow[
   const relevantChanges = changes.filter(
     ({ clock, name }) => clock <= current.clock && !isGeneratedName(name),
   );
-  const isLatest = indexLatest(relevantChanges);
+  const isLatest = createLatestChangeCheck(relevantChanges);
   for (const change of relevantChanges) {
     // A rename or move also removes the pillar from its old location.
     for (const location of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
-      const row = rows.get(location.name) ?? missingRow(location.name);
+      const row = rows.get(location.name) ?? buildMissingRow(location.name);
       const minRank = row.isMerged ? 0 : Math.max(0, getRank(row.layers[0]));
       if (changed.has(row.name) || getRank(location) < minRank) continue;
       const layer = describeScope(change.pillarenv).short;
@@ -63,33 +63,37 @@ export function rowsOfNow(current: Pillars, changes: readonly Change[]): KeyRow[
 export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRow[] {
   if (waiting.size === 0) return rows;
   const names = new Set(rows.map(({ name }) => name));
-  const deleted = [...waiting].filter((name) => !names.has(name)).map(missingRow);
+  const deleted = [...waiting].filter((name) => !names.has(name)).map(buildMissingRow);
   return [...rows, ...deleted].map((row) => (waiting.has(row.name) ? { ...row, isWaiting: true } : row));
 }
 
 /** Builds rows for a past time or a preview. Those that differ from the current state come first. */
-export function rowsComparedWithNow(other: Pillars, current: Pillars, tone: 'past' | 'draft'): KeyRow[] {
+export function buildComparisonRows(
+  other: MinionPillars,
+  current: MinionPillars,
+  tone: 'past' | 'draft',
+): KeyRow[] {
   const [otherRows, currentRows] = [indexRowsByName(other), indexRowsByName(current)];
   const rows = [...new Set([...otherRows.keys(), ...currentRows.keys()])].map((name): KeyRow => {
-    const [row, currentRow] = [otherRows.get(name) ?? missingRow(name), currentRows.get(name)];
+    const [row, currentRow] = [otherRows.get(name) ?? buildMissingRow(name), currentRows.get(name)];
     if (currentRow?.shown === undefined)
       return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
-    const isPlainAndSame = !row.shown?.is_secret && isSame(row.shown?.value, currentRow.shown.value);
+    const isPlainAndSame = !row.shown?.is_secret && isSameValue(row.shown?.value, currentRow.shown.value);
     // A reference changes when its target does, even though its own version stays the same.
-    const hasSameResolvedValues = isSame(getResolvedValues(row), getResolvedValues(currentRow));
+    const hasSameResolvedValues = isSameValue(getResolvedValues(row), getResolvedValues(currentRow));
     if (isPlainAndSame || (hasSameResolvedValues && getVersionKey(row) === getVersionKey(currentRow)))
       return row;
     const isDraft = tone === 'draft' && row.shown !== undefined;
     const note = isDraft
-      ? showChange(currentRow.shown, row.shown ?? {})
-      : contrast(row.shown ?? {}, 'is now', currentRow.shown);
+      ? formatChange(currentRow.shown, row.shown ?? {})
+      : describeOtherValue(row.shown ?? {}, 'is now', currentRow.shown);
     return { ...row, tone, note };
   });
   return [...rows.filter((row) => row.tone), ...rows.filter((row) => !row.tone)];
 }
 
 /** Rules, directives and techniques come last. */
-function indexRowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
+function indexRowsByName({ keys, hasValues }: MinionPillars): Map<string, KeyRow> {
   const rows = keys.map(
     ({ name, value, is_secret, purged, winner, overrode, merge, paths, fields, hidden }) => ({
       name,
@@ -112,11 +116,11 @@ function indexRowsByName({ keys, hasValues }: Pillars): Map<string, KeyRow> {
 
 /** Whether a row is a rule, directive or technique. */
 export function isDefinition({ name, shown }: KeyRow): boolean {
-  return definitionOf(name, shown) !== undefined;
+  return toPolicyDefinition(name, shown) !== undefined;
 }
 
 /** Returns a row for a pillar that the minion does not get. */
-export function missingRow(name: string): KeyRow {
+export function buildMissingRow(name: string): KeyRow {
   return { name, shown: undefined, layers: [] };
 }
 
@@ -134,7 +138,7 @@ function getVersionKey({ layers, isMerged }: KeyRow): string {
 /**
  * Returns the role that a scope plays for a pillar. `gone` means that the pillar was recently deleted from that scope.
  */
-export function roleOf(
+export function getScopeRole(
   { layers, change, isMerged, isWaiting }: KeyRow,
   scope: string,
 ): 'won' | 'merged' | 'over' | 'draft' | 'waiting' | 'gone' | 'unset' {

@@ -1,20 +1,20 @@
 import { useMemo } from 'preact/hooks';
-import type { Loaded } from '../../api/load.ts';
+import type { LoadState } from '../../api/load.ts';
 import { formatNumber } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { definitionOf } from '../../lib/policies.ts';
+import { toPolicyDefinition } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { showBriefly } from '../../lib/values.ts';
+import { formatShortValue } from '../../lib/values.ts';
 import { KeyName, Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await, EmptyState } from '../../parts/states.tsx';
-import { choose, open } from './choice.ts';
-import { isDefinition, type KeyRow, roleOf } from './rows.ts';
+import { openPillar, selectPillar } from './choice.ts';
+import { getScopeRole, isDefinition, type KeyRow } from './rows.ts';
 
 type Heading = { heading: string; count: number };
 type TableProps = {
-  all: Loaded<KeyRow[]>;
+  all: LoadState<KeyRow[]>;
   /** The rows that match the filters. */
   rows: KeyRow[];
   scopes: string[];
@@ -30,9 +30,9 @@ const isHeading = (row: KeyRow | Heading): row is Heading => 'heading' in row;
 /** The pillar table, with a row for each pillar and a column for each scope in the order applied. */
 export function KeyTable({ all, rows, scopes, selected, span, notice }: TableProps) {
   const lines = useMemo(() => withHeadings(rows, span), [rows, span]);
-  const select = (row: KeyRow | Heading) => isHeading(row) || choose(row.name);
+  const select = (row: KeyRow | Heading) => isHeading(row) || selectPillar(row.name);
   const onOpen = (row: KeyRow | Heading, byKeyboard: boolean) => {
-    if (!isHeading(row)) open(row.name);
+    if (!isHeading(row)) openPillar(row.name);
     if (byKeyboard) setTimeout(() => ['.why', '.why .actions button'].forEach(focusOn));
   };
   const list = selected && rows.length > 0 && (
@@ -123,7 +123,7 @@ function HeadingLine({ heading, count, scopes }: Heading & { scopes: string[] })
 function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
   const { name, shown, layers, tone = '', note, change } = row;
   const { by, at } = change ?? layers[0] ?? {};
-  const definition = definitionOf(name, shown);
+  const definition = toPolicyDefinition(name, shown);
   const origin = layers.map(({ pillarenv }) => describeScope(pillarenv).name).join(' over ');
   return (
     <div class={`key ${tone}`}>
@@ -136,11 +136,11 @@ function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
         {row.isWaiting && <small>waiting</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>
-        <Marks roles={scopes.map((scope) => roleOf(row, scope)).join()} />
+        <Marks roles={scopes.map((scope) => getScopeRole(row, scope)).join()} />
       </span>
       <span class={`value ${definition ? '' : 'mono'} ${note ? '' : 'alone'}`}>
         {shown ? (
-          <span>{definition?.summary ?? showBriefly(shown)}</span>
+          <span>{definition?.summary ?? formatShortValue(shown)}</span>
         ) : (
           <span class="unset">not set</span>
         )}

@@ -1,20 +1,26 @@
-import { quantity } from '@colonnade/contracts/words';
+import { formatQuantity } from '@colonnade/contracts/words';
 import { useMemo, useState } from 'preact/hooks';
-import { call, hasStatus } from '../../api/client.ts';
-import { type Loaded, useLoad } from '../../api/load.ts';
-import type { Change } from '../../editor/save.ts';
-import { address } from '../../lib/address.ts';
+import { callApi, hasStatus } from '../../api/client.ts';
+import { type LoadState, useLoad } from '../../api/load.ts';
+import type { PendingChange } from '../../editor/save.ts';
+import { route } from '../../lib/address.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
-import { targetOf } from '../../lib/scopes.ts';
+import { toApiTarget } from '../../lib/scopes.ts';
 import { useGeneration } from './generation.tsx';
-import { type KeyRow, markWaiting, type Pillars, rowsComparedWithNow, rowsOfNow } from './rows.ts';
+import {
+  buildComparisonRows,
+  buildCurrentRows,
+  type KeyRow,
+  type MinionPillars,
+  markWaiting,
+} from './rows.ts';
 
 /** With more pillars than this, names are shown before the values have loaded. */
 const NAMES_FIRST_THRESHOLD = 1000;
 const MAX_CHANGES_SHOWN = '200';
 const MAX_PREVIEW_ATTEMPTS = 3;
 
-export const SPANS = [
+export const TIME_SPANS = [
   { id: '', label: '12 hours', ms: 12 * HOUR_MS },
   { id: '1h', label: '1 hour', ms: HOUR_MS },
   { id: '7d', label: '7 days', ms: 7 * DAY_MS },
@@ -23,19 +29,19 @@ export const SPANS = [
 
 type MinionQuery = { master: string; minion_id: string; at?: string };
 /** `base` is the state that a preview starts from. It may be newer than what the screen has loaded. */
-type ComparedPillars = Pillars & { base?: Pillars };
+type ComparedPillars = MinionPillars & { base?: MinionPillars };
 
 /** Loads a minion's pillars as they are now, at the time given in the URL, or with unsaved changes applied. */
-export function useMinion(master: string, id: string, drafts: readonly Change[]) {
-  const { at, span: spanId } = address.value.query;
-  const span = SPANS.find((candidate) => candidate.id === spanId) ?? SPANS[0];
+export function useMinion(master: string, id: string, drafts: readonly PendingChange[]) {
+  const { at, span: spanId } = route.value.query;
+  const span = TIME_SPANS.find((candidate) => candidate.id === spanId) ?? TIME_SPANS[0];
   const minionQuery = { master, minion_id: id };
-  const [namesOnly, setNamesOnly] = useState<Pillars>();
+  const [namesOnly, setNamesOnly] = useState<MinionPillars>();
   const currentLoad = useLoad(
     async (signal) => {
       if (namesOnly === undefined)
         setNamesOnly({
-          ...(await call('GET /explain', { query: { ...minionQuery, values: 'omit' }, signal })),
+          ...(await callApi('GET /explain', { query: { ...minionQuery, values: 'omit' }, signal })),
           hasValues: false,
         });
       const [current, history] = await Promise.all([
@@ -61,19 +67,19 @@ export function useMinion(master: string, id: string, drafts: readonly Change[])
   const data = useMemo(() => {
     if (now === undefined)
       return isNow && namesOnly && namesOnly.keys.length > NAMES_FIRST_THRESHOLD
-        ? rowsOfNow(namesOnly, [])
+        ? buildCurrentRows(namesOnly, [])
         : undefined;
-    if (isNow) return markWaiting(rowsOfNow(now, changes), waiting);
+    if (isNow) return markWaiting(buildCurrentRows(now, changes), waiting);
     return (
       comparison.data &&
-      rowsComparedWithNow(
+      buildComparisonRows(
         comparison.data,
         comparison.data.base ?? now,
         comparison.data.at === undefined ? 'draft' : 'past',
       )
     );
   }, [now, namesOnly, comparison.data, isNow, waiting]);
-  const rows: Loaded<KeyRow[]> = { ...(isNow || currentLoad.error ? currentLoad : comparison), data };
+  const rows: LoadState<KeyRow[]> = { ...(isNow || currentLoad.error ? currentLoad : comparison), data };
   const notice =
     now?.hasValues === false ? 'The values are too large to list. Select a pillar to see its value.' : gap;
   const policies = (isNow ? now : comparison.data)?.policies;
@@ -86,10 +92,10 @@ export function useMinion(master: string, id: string, drafts: readonly Change[])
  */
 function readChanges({ master, minion_id: id }: MinionQuery, spanMs: number, signal: AbortSignal) {
   const query = { since: new Date(Date.now() - spanMs).toISOString(), limit: MAX_CHANGES_SHOWN };
-  return call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
+  return callApi('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
     ({ items, next_cursor }) => ({
       changes: items,
-      gap: next_cursor && `Only the last ${quantity(items.length, 'change is', 'changes are')} marked.`,
+      gap: next_cursor && `Only the last ${formatQuantity(items.length, 'change is', 'changes are')} marked.`,
     }),
     (error: Error) => ({ changes: [], gap: `Recent changes are not marked: ${error.message}.` }),
   );
@@ -101,7 +107,7 @@ function readChanges({ master, minion_id: id }: MinionQuery, spanMs: number, sig
  */
 async function fetchPreview(
   minionQuery: MinionQuery,
-  drafts: readonly Change[],
+  drafts: readonly PendingChange[],
   signal: AbortSignal,
 ): Promise<ComparedPillars> {
   for (let attempt = 1; ; attempt++) {
@@ -116,12 +122,12 @@ async function fetchPreview(
 /** Loads the minion's pillars. If the values don't fit in one response, loads just the names. */
 async function fetchPillars(
   minionQuery: MinionQuery,
-  drafts: readonly Change[],
+  drafts: readonly PendingChange[],
   signal: AbortSignal,
-): Promise<Pillars> {
+): Promise<MinionPillars> {
   const changes = drafts.map(({ pillar, value, asOutline }) => ({
     op: 'set' as const,
-    ...targetOf(pillar.pillarenv),
+    ...toApiTarget(pillar.pillarenv),
     name: pillar.name,
     ...(asOutline ? { outline: value, ...asOutline } : { value }),
   }));
@@ -129,8 +135,8 @@ async function fetchPillars(
     const query = { ...minionQuery, values, layers: 'show' } as const;
     const response =
       changes.length === 0
-        ? call('GET /explain', { query, signal })
-        : call('POST /explain/preview', { body: { ...query, changes }, signal });
+        ? callApi('GET /explain', { query, signal })
+        : callApi('POST /explain/preview', { body: { ...query, changes }, signal });
     return { ...(await response), hasValues: values === 'show' };
   };
   return await request('show').catch((error) =>

@@ -1,22 +1,22 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useLoad } from '../../api/load.ts';
-import { readVersions, type Version } from '../../api/pillars.ts';
-import { address, linkTo } from '../../lib/address.ts';
-import { showVersion } from '../../lib/changes.ts';
+import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
+import { linkTo, route } from '../../lib/address.ts';
+import { summarizeVersion } from '../../lib/changes.ts';
 import { formatAgo } from '../../lib/format.ts';
 import { focusOn, onEscape } from '../../lib/keyboard.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { Button, ScopeLink, Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { Secret } from '../../parts/secret.tsx';
-import { WholeValue } from '../../parts/whole-value.tsx';
+import { ValueView } from '../../parts/whole-value.tsx';
 import { Actions } from './actions.tsx';
-import type { Drafts } from './drafts.tsx';
+import type { PreviewedDrafts } from './drafts.tsx';
 import { Layers } from './layers.tsx';
 import type { KeyRow } from './rows.ts';
 
 const MAX_VERSIONS_SHOWN = 6;
-const VERBS: Partial<Record<Version['op'], string>> = {
+const VERBS: Partial<Record<PillarVersionView['op'], string>> = {
   delete: 'Deleted from',
   move: 'Moved or renamed in',
   restore: 'Put back for',
@@ -25,13 +25,13 @@ const VERBS: Partial<Record<Version['op'], string>> = {
 type ExplainPanelProps = {
   row: KeyRow;
   scopes: string[];
-  drafts: Drafts;
+  drafts: PreviewedDrafts;
   isOpen: boolean;
   onClose: () => void;
 };
 
 /** Explains a pillar's value: who set it, its layers and its history. */
-export function Why({ row, scopes, drafts, isOpen, onClose }: ExplainPanelProps) {
+export function ExplainPanel({ row, scopes, drafts, isOpen, onClose }: ExplainPanelProps) {
   const cause = row.change ?? row.layers[0];
   const pid = cause?.pid;
   const loaded = useLoad((signal) => (pid ? readVersions(pid, undefined, signal) : undefined), [pid]);
@@ -51,7 +51,7 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: ExplainPanelProps)
       onKeyDown={onEscape(close)}
     >
       <header>
-        <h2 class="mono">{showName(row.name)}</h2>
+        <h2 class="mono">{formatName(row.name)}</h2>
         <Button class="bare" label="Close" onClick={close}>
           <Icon name="close" />
         </Button>
@@ -64,7 +64,7 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: ExplainPanelProps)
           <Time at={cause.at} format={formatAgo} />.{reason && <q>{reason}</q>}
         </p>
       )}
-      <Actions key={address.value.query.at} row={row} versions={versions} drafts={drafts} />
+      <Actions key={route.value.query.at} row={row} versions={versions} drafts={drafts} />
       <h3>Layers</h3>
       <Layers row={row} scopes={scopes} drafts={drafts} />
       {pid && (
@@ -79,15 +79,15 @@ export function Why({ row, scopes, drafts, isOpen, onClose }: ExplainPanelProps)
   );
 }
 
-function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
+function KeyValue({ row, versions }: { row: KeyRow; versions: PillarVersionView[] }) {
   const { name, shown, tone, layers, paths } = row;
   const [winner] = layers;
-  const [, master = '', id = ''] = address.value.path;
-  const { at } = address.value.query;
+  const [, master = '', id = ''] = route.value.path;
+  const { at } = route.value.query;
   if (shown === undefined || winner === undefined) {
     return (
       <p class="big faint">
-        {id} has no pillar {showName(name)}.
+        {id} has no pillar {formatName(name)}.
       </p>
     );
   }
@@ -106,7 +106,7 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
   };
   const stored = isOmitted ? versions.find(({ clock }) => clock === winner.version) : undefined;
   return (
-    <WholeValue
+    <ValueView
       holder={stored ?? shown}
       origins={paths ?? [{ path: [], from: [winner.pillarenv] }]}
       tone={tone}
@@ -115,7 +115,7 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
       linkTarget={(target) => (
         <>
           <a class="mono" href={linkTo(['minions', master, id], { at, key: target.name })}>
-            {showName(target.path)}
+            {formatName(target.path)}
           </a>
           {target.from.length > 0 &&
             ` in ${target.from.map((scope) => describeScope(scope).short).join(' + ')}`}
@@ -125,14 +125,14 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
   );
 }
 
-function History({ versions, shown }: { versions: Version[]; shown: number | undefined }) {
+function History({ versions, shown }: { versions: PillarVersionView[]; shown: number | undefined }) {
   return (
     <ol class="history">
       {versions.slice(0, MAX_VERSIONS_SHOWN).map((version, index) => (
         <li key={version.clock} class={version.clock === shown ? 'shown' : undefined}>
           <Time at={version.at} />
           <b title={version.by}>{version.by}</b>
-          <span class="mono">{showVersion(versions, index)}</span>
+          <span class="mono">{summarizeVersion(versions, index)}</span>
         </li>
       ))}
     </ol>

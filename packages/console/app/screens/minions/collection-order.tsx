@@ -1,8 +1,8 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { Collection } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { mayOnCollection, readCollections } from '../../api/rights.ts';
+import { hasCollectionPermission, readCollections } from '../../api/rights.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Picker } from '../../parts/picker.tsx';
 import { ActionError } from '../../parts/states.tsx';
@@ -37,7 +37,7 @@ export function CollectionOrder({ ids, onChange }: Props) {
         text={text}
         onText={setText}
         options={options}
-        describe={({ id, name }) => ({ name: showName(id), note: name === id ? '' : showName(name) })}
+        describe={({ id, name }) => ({ name: formatName(id), note: name === id ? '' : formatName(name) })}
         onPick={add}
         empty="No other collection covered by your role has this name."
       />
@@ -45,16 +45,16 @@ export function CollectionOrder({ ids, onChange }: Props) {
       <ol aria-label="Assigned collections">
         {ids.map((id, index) => (
           <li key={id}>
-            <b>{showName(id)}</b>
-            <Button label={`Move ${showName(id)} up`} onClick={() => move(index, index - 1)}>
+            <b>{formatName(id)}</b>
+            <Button label={`Move ${formatName(id)} up`} onClick={() => move(index, index - 1)}>
               ↑
             </Button>
-            <Button label={`Move ${showName(id)} down`} onClick={() => move(index, index + 1)}>
+            <Button label={`Move ${formatName(id)} down`} onClick={() => move(index, index + 1)}>
               ↓
             </Button>
             <Button
-              label={`Remove ${showName(id)}`}
-              disabled={!mayOnCollection('minion:write', id)}
+              label={`Remove ${formatName(id)}`}
+              disabled={!hasCollectionPermission('minion:write', id)}
               onClick={() => remove(index)}
             >
               Remove
@@ -79,6 +79,6 @@ function findAddable(
   const isExact = ({ id }: Collection) => Number(id.toLowerCase() === searchTerm);
   return collections
     .filter(({ id, name }) => `${id} ${name}`.toLowerCase().includes(searchTerm))
-    .filter(({ id }) => !assignedIds.includes(id) && mayOnCollection('minion:write', id))
+    .filter(({ id }) => !assignedIds.includes(id) && hasCollectionPermission('minion:write', id))
     .sort((a, b) => isExact(b) - isExact(a));
 }

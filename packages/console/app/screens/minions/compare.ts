@@ -1,17 +1,17 @@
 import type { ExplainedField } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value/json';
-import { writeReference } from '@colonnade/value/outline';
-import type { Answer } from '../../api/client.ts';
-import { isSame } from '../../lib/values.ts';
+import { formatReference } from '@colonnade/value/outline';
+import type { ApiResponse } from '../../api/client.ts';
+import { isSameValue } from '../../lib/values.ts';
 
-export type Pillar = Answer<'GET /explain'>['keys'][number];
+export type MergedPillar = ApiResponse<'GET /explain'>['keys'][number];
 /** A missing side means that the minion does not get the pillar. */
-export type PillarChange = { name: string; before?: Pillar; after?: Pillar };
+export type PillarChange = { name: string; before?: MergedPillar; after?: MergedPillar };
 
 /** Compares two merged pillars of a minion. Without values, a different origin counts as a change. */
 export function comparePillars(
-  before: readonly Pillar[],
-  after: readonly Pillar[],
+  before: readonly MergedPillar[],
+  after: readonly MergedPillar[],
   hasValues: boolean,
 ): Record<'gained' | 'lost' | 'changed', PillarChange[]> {
   const [oldPillars, newPillars] = [indexDelivered(before), indexDelivered(after)];
@@ -23,13 +23,13 @@ export function comparePillars(
    * Without values, the targets of references are unknown, so any pillar with an outline may change when another pillar
    * does.
    */
-  const isUnchanged = (oldPillar: Pillar, newPillar: Pillar) => {
+  const isUnchanged = (oldPillar: MergedPillar, newPillar: MergedPillar) => {
     if (!hasValues)
       return (
         getOriginKey(oldPillar) === getOriginKey(newPillar) &&
         !(hasOriginChanges && newPillar.hidden !== undefined)
       );
-    return isSame(toComparable(oldPillar, sides[0]), toComparable(newPillar, sides[1]));
+    return isSameValue(toComparable(oldPillar, sides[0]), toComparable(newPillar, sides[1]));
   };
   const pairs = [...new Set([...oldPillars.keys(), ...newPillars.keys()])].map((name) => ({
     name,
@@ -44,22 +44,22 @@ export function comparePillars(
 }
 
 /** Returns the paths of the references that cannot be resolved. A single one makes the whole merge fail. */
-export function findBroken(pillars: readonly Pillar[]): string[] {
+export function findBrokenReferences(pillars: readonly MergedPillar[]): string[] {
   return [...indexDelivered(pillars).values()].flatMap(({ name, fields = [] }) =>
     fields.filter(({ fault }) => fault !== undefined).map(({ path }) => (path ? `${name}:${path}` : name)),
   );
 }
 
-function indexDelivered(pillars: readonly Pillar[]): Map<string, Pillar> {
+function indexDelivered(pillars: readonly MergedPillar[]): Map<string, MergedPillar> {
   return indexByName(pillars.filter(({ hidden }) => !hidden));
 }
 
-function indexByName(pillars: readonly Pillar[]): Map<string, Pillar> {
+function indexByName(pillars: readonly MergedPillar[]): Map<string, MergedPillar> {
   return new Map(pillars.map((pillar) => [pillar.name, pillar]));
 }
 
 /** Returns the comparable parts of a pillar. Secrets are masked, so they are compared by origin instead. */
-function toComparable(pillar: Pillar, pillars: ReadonlyMap<string, Pillar>): Value {
+function toComparable(pillar: MergedPillar, pillars: ReadonlyMap<string, MergedPillar>): Value {
   if (pillar.fields === undefined)
     return pillar.is_secret ? ['secret', getOriginKey(pillar) ?? ''] : ['plain', pillar.value];
   return pillar.fields.map((field) => [
@@ -70,12 +70,12 @@ function toComparable(pillar: Pillar, pillars: ReadonlyMap<string, Pillar>): Val
 }
 
 /** Returns the scopes of a secret field and of all the secret fields that its references lead to. */
-function listSecretSources(startField: ExplainedField, pillars: ReadonlyMap<string, Pillar>): Value {
+function listSecretSources(startField: ExplainedField, pillars: ReadonlyMap<string, MergedPillar>): Value {
   const reached = new Set([startField]);
   for (const { refers_to: targets = [] } of reached) {
     for (const { name, path } of targets) {
       const isReferenced = (field: ExplainedField) =>
-        pathsOverlap(path, [writeReference(name), field.path].filter(Boolean).join(':'));
+        pathsOverlap(path, [formatReference(name), field.path].filter(Boolean).join(':'));
       for (const field of pillars.get(name)?.fields ?? [])
         if (field.is_secret && isReferenced(field)) reached.add(field);
     }
@@ -91,6 +91,6 @@ function pathsOverlap(a: string, b: string): boolean {
   return `${a}:`.startsWith(`${b}:`) || `${b}:`.startsWith(`${a}:`);
 }
 
-function getOriginKey(pillar: Pillar | undefined): string | undefined {
+function getOriginKey(pillar: MergedPillar | undefined): string | undefined {
   return pillar && [pillar.winner, ...(pillar.merge ? pillar.overrode : [])].map(({ pid }) => pid).join();
 }

@@ -1,17 +1,17 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { type Minion, saveMemberships } from '../../api/fleet.ts';
 import { useAction, useLoad } from '../../api/load.ts';
-import { mayOnMinions } from '../../api/rights.ts';
+import { hasMinionPermission } from '../../api/rights.ts';
 import { useIsHeld } from '../../api/safeguards.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { Modal } from '../../parts/modal.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 import { CollectionOrder } from './collection-order.tsx';
-import { OutlookList, useOutlook } from './outlook.tsx';
+import { MembershipPreviewList, useMembershipPreview } from './outlook.tsx';
 
 /** The memberships that the user started from, and the ones they want. */
 type Draft = { from: readonly string[]; wanted: readonly string[] };
@@ -20,7 +20,7 @@ type Draft = { from: readonly string[]; wanted: readonly string[] };
 export function Memberships({ master, id }: { master: string; id: string }) {
   const [opened, setOpened] = useState<Minion>();
   const { run, error } = useAction();
-  if (!mayOnMinions('minion:write')) return null;
+  if (!hasMinionPermission('minion:write')) return null;
   return (
     <>
       <Button onClick={() => run(() => readMinion({ master, id }).then(setOpened))}>Collections…</Button>
@@ -32,21 +32,21 @@ export function Memberships({ master, id }: { master: string; id: string }) {
 
 /** @throws ApiError */
 export function readMinion({ master, id }: Pick<Minion, 'master' | 'id'>, signal?: AbortSignal) {
-  return call('GET /masters/:master/minions/:id', { params: { master, id }, signal });
+  return callApi('GET /masters/:master/minions/:id', { params: { master, id }, signal });
 }
 
 /**
  * Saves memberships and shows a confirmation with Undo.
  * @throws the errors of `saveMemberships`
  */
-export async function saveAndAnnounce(
+export async function saveMembershipsWithUndo(
   minion: Minion,
   collections: readonly string[],
   reason: string,
   text: string,
 ): Promise<void> {
   const saved = await saveMemberships(minion, collections, reason);
-  announce(text, () => saveMemberships(saved, minion.collections));
+  showToast(text, () => saveMemberships(saved, minion.collections));
 }
 
 function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
@@ -56,17 +56,22 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   const [draft, setDraft] = useState<Draft>({ from: opened.collections, wanted: opened.collections });
   const collections = rebase(draft, minion.collections);
   const isChanged = collections.join() !== minion.collections.join();
-  const preview = useOutlook(isChanged ? { master, id, collections } : undefined);
+  const preview = useMembershipPreview(isChanged ? { master, id, collections } : undefined);
   const isHeld = useIsHeld([...collections, ...minion.collections, ...(minion.rule_collections ?? [])]);
   const save = async (reason: string) => {
-    await saveAndAnnounce(minion, collections, reason, `The collections of ${showName(id)} were saved.`);
+    await saveMembershipsWithUndo(
+      minion,
+      collections,
+      reason,
+      `The collections of ${formatName(id)} were saved.`,
+    );
     onClose();
   };
-  const title = `Collections of ${showName(id)}`;
-  const byRule = minion.rule_collections?.map(showName).join(', ');
+  const title = `Collections of ${formatName(id)}`;
+  const byRule = minion.rule_collections?.map(formatName).join(', ');
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm
+      <ConfirmForm
         title={title}
         action="Save"
         isHeld={isHeld}
@@ -77,9 +82,9 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
           ids={collections}
           onChange={(desired) => setDraft({ from: minion.collections, wanted: desired })}
         />
-        {isChanged && <OutlookList outlook={preview} />}
+        {isChanged && <MembershipPreviewList outlook={preview} />}
         {!isChanged && byRule && <p class="faint">By rule, it is in {byRule}.</p>}
-      </Confirm>
+      </ConfirmForm>
     </Modal>
   );
 }

@@ -1,19 +1,19 @@
-import { showName } from '@colonnade/value/json';
-import { call, may } from '../../api/client.ts';
+import { formatName } from '@colonnade/value/json';
+import { callApi, hasPermission } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
-import { PAGE_ROWS, usePages } from '../../api/load.ts';
-import { address, go, linkTo } from '../../lib/address.ts';
+import { PAGE_SIZE, usePages } from '../../api/load.ts';
+import { linkTo, navigate, route } from '../../lib/address.ts';
 import { List } from '../../parts/list.tsx';
 import { Await, EmptyState } from '../../parts/states.tsx';
 import { HOST_FILTERS, StateCell } from './state.tsx';
 
 /** Lists all minions, or the direct members of a collection, that match the filter in the URL. */
 export function MinionList({ collection }: { collection?: string }) {
-  const { q, master, state, host = '' } = address.value.query;
+  const { q, master, state, host = '' } = route.value.query;
   const search = q?.trim() || undefined;
   const loaded = usePages(
     (cursor, signal) =>
-      call('GET /minions', {
+      callApi('GET /minions', {
         query: {
           search,
           master,
@@ -21,7 +21,7 @@ export function MinionList({ collection }: { collection?: string }) {
           state,
           ...HOST_FILTERS[host]?.query,
           cursor,
-          limit: cursor ? PAGE_ROWS : '100',
+          limit: cursor ? PAGE_SIZE : '100',
         },
         signal,
       }),
@@ -42,7 +42,7 @@ export function MinionList({ collection }: { collection?: string }) {
           onPhone={collection ? 'oneLine' : 'twoLines'}
           rows={minions}
           more={loaded.more}
-          onOpen={(minion) => go(linkTo(['minions', minion.master, minion.id]))}
+          onOpen={(minion) => navigate(linkTo(['minions', minion.master, minion.id]))}
         >
           {(minion) => <MinionLine minion={minion} collection={collection} />}
         </List>
@@ -55,8 +55,8 @@ function MinionLine({ minion, collection }: { minion: Minion; collection?: strin
   const { id, master, collections, rule_collections: byRule = [] } = minion;
   return (
     <div class={collection ? 'machine' : 'machine stated'}>
-      <b>{showName(id)}</b>
-      <span>{[...byRule, ...collections].map(showName).join(', ')}</span>
+      <b>{formatName(id)}</b>
+      <span>{[...byRule, ...collections].map(formatName).join(', ')}</span>
       <span>
         {collection && byRule.includes(collection) && <small class="kind">by rule</small>} {master}
       </span>
@@ -68,7 +68,7 @@ function MinionLine({ minion, collection }: { minion: Minion; collection?: strin
 function NoMinions() {
   return (
     <EmptyState title="No minions yet">
-      {may('master:write') ? (
+      {hasPermission('master:write') ? (
         <>
           <p>Register a Salt master. Its minions appear when they first ask for their pillar.</p>
           <code>colonnade master create NAME --save DIR</code>

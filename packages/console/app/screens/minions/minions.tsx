@@ -1,31 +1,31 @@
 import { useState } from 'preact/hooks';
-import { call, seesEstate } from '../../api/client.ts';
+import { callApi, canReadEstate } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { mayOnMinions } from '../../api/rights.ts';
-import { address, linkTo, setQuery } from '../../lib/address.ts';
+import { hasMinionPermission } from '../../api/rights.ts';
+import { linkTo, route, setQuery } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { Button, Chip, Filter } from '../../parts/controls.tsx';
-import { NotCovered } from '../../parts/states.tsx';
+import { Button, Chip, FilterInput } from '../../parts/controls.tsx';
+import { AccessDenied } from '../../parts/states.tsx';
 import { MinionList } from './minion-list.tsx';
 import { PendingChip, PendingList, usePending } from './pending.tsx';
-import { Register } from './register.tsx';
-import { StateChoice } from './state.tsx';
+import { RegisterMinion } from './register.tsx';
+import { StateFilters } from './state.tsx';
 
 /** Loads the number of minions in each master and collection, if the user may see them. */
 export function useCounts() {
-  return useLoad((signal) => (seesEstate() ? call('GET /counts', { signal }) : undefined), []).data;
+  return useLoad((signal) => (canReadEstate() ? callApi('GET /counts', { signal }) : undefined), []).data;
 }
 
 export function Minions() {
-  if (mayOnMinions('estate:read')) return <AllMinions />;
+  if (hasMinionPermission('estate:read')) return <AllMinions />;
   return (
     <div class="page">
       <div class="title">
         <h1>Minions</h1>
       </div>
-      <NotCovered what="minions">
+      <AccessDenied what="minions">
         <a href={linkTo(['collections'])}>Go to your collections</a>
-      </NotCovered>
+      </AccessDenied>
     </div>
   );
 }
@@ -35,8 +35,8 @@ function AllMinions() {
   const masters = counts?.masters.map(({ id }) => id);
   const pending = usePending();
   const [isRegistering, setRegistering] = useState(false);
-  const { master = '', show } = address.value.query;
-  const hasMaster = !seesEstate() || Boolean(masters?.length);
+  const { master = '', show } = route.value.query;
+  const hasMaster = !canReadEstate() || Boolean(masters?.length);
   return (
     <div class="page">
       <div class="title">
@@ -47,10 +47,10 @@ function AllMinions() {
           </p>
         )}
         <div class="tools spaced">
-          <Filter label="Filter by name" />
+          <FilterInput label="Filter by name" />
           <Chip label="Registered" />
           <PendingChip pending={pending} />
-          {seesEstate() && (
+          {canReadEstate() && (
             <select
               aria-label="Master"
               value={master}
@@ -64,8 +64,8 @@ function AllMinions() {
               ))}
             </select>
           )}
-          {show !== 'pending' && <StateChoice />}
-          {hasMaster && mayOnMinions('minion:write') && (
+          {show !== 'pending' && <StateFilters />}
+          {hasMaster && hasMinionPermission('minion:write') && (
             <Button onClick={() => setRegistering(true)}>Register a minion…</Button>
           )}
         </div>
@@ -79,7 +79,7 @@ function AllMinions() {
         </div>
         {show === 'pending' ? <PendingList pending={pending} /> : <MinionList />}
       </div>
-      {isRegistering && <Register masters={masters} onClose={() => setRegistering(false)} />}
+      {isRegistering && <RegisterMinion masters={masters} onClose={() => setRegistering(false)} />}
     </div>
   );
 }

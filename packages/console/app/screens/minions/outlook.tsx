@@ -1,12 +1,12 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { call, hasStatus, seesEstate } from '../../api/client.ts';
-import { type Loaded, useLoad } from '../../api/load.ts';
+import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
+import { type LoadState, useLoad } from '../../api/load.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { showBriefly } from '../../lib/values.ts';
+import { formatShortValue } from '../../lib/values.ts';
 import { Button } from '../../parts/controls.tsx';
-import { comparePillars, findBroken, type Pillar, type PillarChange } from './compare.ts';
+import { comparePillars, findBrokenReferences, type MergedPillar, type PillarChange } from './compare.ts';
 
 /** Kept small so that one long group does not push the others out of view. */
 const MAX_ROWS_SHOWN = 8;
@@ -27,13 +27,13 @@ type PreviewResult = ReturnType<typeof comparePillars> & {
 };
 
 /** `isSettled` is true once loading has finished. A failed preview does not prevent saving. */
-export type MembershipPreview = Loaded<PreviewResult> & { isSettled: boolean };
+export type MembershipPreview = LoadState<PreviewResult> & { isSettled: boolean };
 
 /** Previews what a minion would gain and lose with different memberships. */
-export function useOutlook(change: MembershipChange | undefined): MembershipPreview {
+export function useMembershipPreview(change: MembershipChange | undefined): MembershipPreview {
   const loaded = useLoad(
     (signal) => {
-      if (change === undefined || !seesEstate()) return undefined;
+      if (change === undefined || !canReadEstate()) return undefined;
       // The values may not fit in one response.
       return loadPreview(change, 'show', signal).catch((error) =>
         hasStatus(error, 422) ? loadPreview(change, 'omit', signal) : Promise.reject(error),
@@ -52,13 +52,13 @@ async function loadPreview(
   const query = { master: change.master, minion_id: change.id, values };
   const body = { ...query, collections: [...change.collections], with_rules: true };
   const [before, after] = await Promise.all([
-    change.isNew ? { keys: [] } : call('GET /explain', { query, signal }),
-    call('POST /explain/preview', { body, signal }),
+    change.isNew ? { keys: [] } : callApi('GET /explain', { query, signal }),
+    callApi('POST /explain/preview', { body, signal }),
   ]);
   const hasValues = values === 'show';
   return {
     ...comparePillars(before.keys, after.keys, hasValues),
-    broken: findBroken(after.keys),
+    broken: findBrokenReferences(after.keys),
     byRule: after.rule_collections ?? [],
     warnings: after.warnings ?? [],
     hasValues,
@@ -66,8 +66,8 @@ async function loadPreview(
 }
 
 /** Lists the pillars that a minion would gain, lose, or get a different value for. */
-export function OutlookList({ outlook: { data, error, isStale } }: { outlook: MembershipPreview }) {
-  if (!seesEstate())
+export function MembershipPreviewList({ outlook: { data, error, isStale } }: { outlook: MembershipPreview }) {
+  if (!canReadEstate())
     return <p class="faint">Your role does not let you see what this minion gains and loses.</p>;
   if (error) return <p class="alarm">Could not preview what the minion gains and loses: {error.message}.</p>;
   if (data === undefined) return isStale ? <p class="faint">Comparing…</p> : null;
@@ -75,11 +75,11 @@ export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Me
   const groups = GROUPS.filter(([group]) => data[group].length > 0);
   return (
     <section class="outlook" aria-label="Effects" aria-busy={isStale}>
-      {byRule.length > 0 && <p class="faint">By rule, it is in {byRule.map(showName).join(', ')}.</p>}
+      {byRule.length > 0 && <p class="faint">By rule, it is in {byRule.map(formatName).join(', ')}.</p>}
       {broken.length > 0 && (
         <p class="alarm" role="alert">
           <b>The minion would get no pillar.</b> Broken references:{' '}
-          {broken.slice(0, MAX_BROKEN_SHOWN).map(showName).join(', ')}
+          {broken.slice(0, MAX_BROKEN_SHOWN).map(formatName).join(', ')}
           {broken.length > MAX_BROKEN_SHOWN && ` and ${broken.length - MAX_BROKEN_SHOWN} more`}.
         </p>
       )}
@@ -105,15 +105,15 @@ function Group({
 }) {
   const [isExpanded, setExpanded] = useState(false);
   const title = `${words} ${formatCount(changes.length, 'pillar')}`;
-  const formatPillar = (pillar: Pillar) =>
-    hasValues ? showBriefly(pillar) : `from ${showName(describeScope(pillar.winner.pillarenv).name)}`;
+  const formatPillar = (pillar: MergedPillar) =>
+    hasValues ? formatShortValue(pillar) : `from ${formatName(describeScope(pillar.winner.pillarenv).name)}`;
   return (
     <>
       <h4>{title}</h4>
       <ul class="mono" aria-label={title}>
         {(isExpanded ? changes : changes.slice(0, MAX_ROWS_SHOWN)).map(({ name, before, after }) => (
           <li key={name}>
-            <b>{showName(name)}</b>
+            <b>{formatName(name)}</b>
             {before && <span class="was">{formatPillar(before)}</span>}
             {before && after && <i>→</i>}
             {after && <span class="is">{formatPillar(after)}</span>}

@@ -1,23 +1,23 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import type { Inventory } from '../../api/fleet.ts';
-import { PAGE_ROWS, usePages } from '../../api/load.ts';
-import { address } from '../../lib/address.ts';
+import { PAGE_SIZE, usePages } from '../../api/load.ts';
+import { route } from '../../lib/address.ts';
 import { formatAgo, formatNumber } from '../../lib/format.ts';
 import { Chip } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await, EmptyState } from '../../parts/states.tsx';
-import { Decision } from './decision.tsx';
+import { PendingMinionDialog } from './decision.tsx';
 
 type Pending = ReturnType<typeof usePending>;
 
 /** Loads the minions that have sent an inventory but have not been accepted. */
 export function usePending() {
-  const { master } = address.value.query;
+  const { master } = route.value.query;
   return usePages(
     (cursor, signal) =>
-      call('GET /inventories', { query: { state: 'pending', master, cursor, limit: PAGE_ROWS }, signal }),
+      callApi('GET /inventories', { query: { state: 'pending', master, cursor, limit: PAGE_SIZE }, signal }),
     [master],
   );
 }
@@ -28,7 +28,7 @@ export function PendingChip({ pending: { data, more } }: { pending: Pending }) {
 }
 
 export function PendingList({ pending }: { pending: Pending }) {
-  const { q = '', master } = address.value.query;
+  const { q = '', master } = route.value.query;
   const [chosen, setChosen] = useState<Inventory>();
   const rows = useMemo(
     () => pending.data?.filter(({ minion_id }) => minion_id.toLowerCase().includes(q.trim().toLowerCase())),
@@ -50,7 +50,9 @@ export function PendingList({ pending }: { pending: Pending }) {
           )}
         </Await>
       )}
-      {currentInventory && <Decision inventory={currentInventory} onClose={() => setChosen(undefined)} />}
+      {currentInventory && (
+        <PendingMinionDialog inventory={currentInventory} onClose={() => setChosen(undefined)} />
+      )}
     </>
   );
 }
@@ -63,8 +65,8 @@ function PendingLine({ minion_id, master, facts: { os, ips }, received_at }: Inv
   const system = [os?.name, os?.version].filter(Boolean).join(' ');
   return (
     <div class="machine">
-      <b>{showName(minion_id)}</b>
-      <span>{[showName(system), ips?.[0], formatAgo(received_at)].filter(Boolean).join(', ')}</span>
+      <b>{formatName(minion_id)}</b>
+      <span>{[formatName(system), ips?.[0], formatAgo(received_at)].filter(Boolean).join(', ')}</span>
       <span>{master}</span>
     </div>
   );

@@ -1,9 +1,9 @@
 import type { MinionStateName } from '@colonnade/contracts';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import type { Minion } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
-import { address, linkTo, setQuery } from '../../lib/address.ts';
-import { formatAgo, formatExact } from '../../lib/format.ts';
+import { linkTo, route, setQuery } from '../../lib/address.ts';
+import { formatAgo, formatDateTime } from '../../lib/format.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 
@@ -16,7 +16,7 @@ const STATES: Record<MinionStateName, { label: string; says: string }> = {
 };
 
 /** Filters the list by state, and by what became of the host. */
-export function StateChoice() {
+export function StateFilters() {
   return (
     <>
       <FilterSelect name="state" label="State" all="All states" choices={STATES} />
@@ -36,7 +36,7 @@ function FilterSelect({ name, label, all, choices }: FilterSelectProps) {
   return (
     <select
       aria-label={label}
-      value={address.value.query[name] ?? ''}
+      value={route.value.query[name] ?? ''}
       onChange={({ currentTarget }) => setQuery({ [name]: currentTarget.value })}
     >
       <option value="">{all}</option>
@@ -79,7 +79,7 @@ export function StateCell(minion: Minion) {
 /** Says whether a minion has its current pillar, and if not, why. */
 export function StateLine({ master, id }: { master: string; id: string }) {
   const { data: minion } = useLoad(
-    (signal) => call('GET /masters/:master/minions/:id', { params: { master, id }, signal }),
+    (signal) => callApi('GET /masters/:master/minions/:id', { params: { master, id }, signal }),
     [master, id],
     POLL_INTERVAL_MS,
   );
@@ -96,10 +96,10 @@ export function StateLine({ master, id }: { master: string; id: string }) {
       </b>{' '}
       {error && `Cause: ${error.message.replace(/\.$/u, '')}. `}
       {lastRequestAt &&
-        `Last request: ${formatExact(lastRequestAt)}${pillarenv ? `, for ${pillarenv}` : ''}. `}
+        `Last request: ${formatDateTime(lastRequestAt)}${pillarenv ? `, for ${pillarenv}` : ''}. `}
       {generation && (
         <a href={linkTo(['activity'], { show: 'generations' })}>
-          {rejectingGeneration ? 'Rejected' : 'Changed'} on {formatExact(generation)}
+          {rejectingGeneration ? 'Rejected' : 'Changed'} on {formatDateTime(generation)}
         </a>
       )}
       <KeyNotes {...minion} />
@@ -116,18 +116,18 @@ function KeyNotes({
     <>
       {goneSince && (
         <div>
-          <b>Its Salt key has been gone since {formatExact(goneSince)}.</b> If the host is retired, remove it
-          with <code>colonnade minion delete</code>.
+          <b>Its Salt key has been gone since {formatDateTime(goneSince)}.</b> If the host is retired, remove
+          it with <code>colonnade minion delete</code>.
         </div>
       )}
       {changedAt && !goneSince && (
         <div>
-          <b>Its Salt key changed on {formatExact(changedAt)}.</b> Its secrets stay the same until you rotate
-          them.
+          <b>Its Salt key changed on {formatDateTime(changedAt)}.</b> Its secrets stay the same until you
+          rotate them.
         </div>
       )}
       {silentSince && (
-        <div>Its master has been silent since {formatExact(silentSince)}, so this may be out of date.</div>
+        <div>Its master has been silent since {formatDateTime(silentSince)}, so this may be out of date.</div>
       )}
     </>
   );

@@ -1,14 +1,14 @@
 import type { ComponentChildren } from 'preact';
-import type { Loaded } from '../../api/load.ts';
+import type { LoadState } from '../../api/load.ts';
 
-export const ROWS_SHOWN = 8;
+export const MAX_CARD_ROWS = 8;
 
 type CardProps<T> = {
   title: string;
   /** The screen that lists all rows. */
   link: string;
   /** Undefined if the user's role does not cover the rows. */
-  loaded: Loaded<readonly T[]> | undefined;
+  loaded: LoadState<readonly T[]> | undefined;
   empty: string;
   children: (row: T) => ComponentChildren;
 };
@@ -24,8 +24,8 @@ export function Card<T>({ title, link, loaded, empty, children }: CardProps<T>) 
       {loaded === undefined && <p class="faint">Your role does not cover this.</p>}
       {error && <p class="alarm">Could not load this: {error.message}.</p>}
       {rows?.length === 0 && <p class="faint">{empty}</p>}
-      <ul>{rows?.slice(0, ROWS_SHOWN).map(children)}</ul>
-      {rows !== undefined && rows.length > ROWS_SHOWN && <p class="faint">There are more.</p>}
+      <ul>{rows?.slice(0, MAX_CARD_ROWS).map(children)}</ul>
+      {rows !== undefined && rows.length > MAX_CARD_ROWS && <p class="faint">There are more.</p>}
     </section>
   );
 }

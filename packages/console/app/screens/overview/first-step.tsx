@@ -1,5 +1,5 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { may } from '../../api/client.ts';
+import { hasPermission } from '../../api/client.ts';
 import { linkTo } from '../../lib/address.ts';
 import { findPart, PARTS } from '../system/parts.ts';
 import { linkToView } from '../system/views.ts';
@@ -12,7 +12,7 @@ export function FirstStep({ report }: { report: HealthReport | undefined }) {
       <section class="sheet spaced" aria-label="Get started">
         <h2>Get started</h2>
         <p>
-          {may('master:write')
+          {hasPermission('master:write')
             ? PARTS.masters.add?.how
             : 'Ask an admin to register a Salt master with this command.'}
         </p>

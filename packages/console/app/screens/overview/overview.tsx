@@ -1,19 +1,19 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { plural } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/words';
 import { useMemo } from 'preact/hooks';
-import { call, hasStatus, seesEstate } from '../../api/client.ts';
+import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
 import { latestClock } from '../../api/live.ts';
-import { type Loaded, PAGE_ROWS, readPages, refresh, useLoad } from '../../api/load.ts';
-import { readProposalTurns } from '../../api/proposals.ts';
-import { mayEverywhere, ownCollections } from '../../api/rights.ts';
+import { type LoadState, PAGE_SIZE, readPages, refresh, useLoad } from '../../api/load.ts';
+import { readProposalActions } from '../../api/proposals.ts';
+import { hasGlobalPermission, listRoleCollections } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
-import { DAY_MS, formatCount, formatDate, formatExact } from '../../lib/format.ts';
-import { CollectionLinks, News, Time } from '../../parts/controls.tsx';
-import { readEntries } from '../activity/entries.ts';
-import type { Entry } from '../activity/entry.ts';
+import { DAY_MS, formatCount, formatDate, formatDateTime } from '../../lib/format.ts';
+import { CollectionLinks, Time, UpdatesButton } from '../../parts/controls.tsx';
+import { readActivityEntries } from '../activity/entries.ts';
+import type { ActivityEntry } from '../activity/entry.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
 import { listFindings } from '../health/findings.ts';
-import { Card, ROWS_SHOWN } from './card.tsx';
+import { Card, MAX_CARD_ROWS } from './card.tsx';
 import { FirstStep } from './first-step.tsx';
 
 const POLL_INTERVAL_MS = 60_000;
@@ -22,16 +22,16 @@ const LOOKAHEAD_DAYS = 30;
 type PendingAction = { text: string; link: string; note: string };
 
 /** The first screen: items waiting for the user, current problems, upcoming expirations and recent changes. */
-export function Overview({ health }: { health: Loaded<HealthReport> }) {
+export function Overview({ health }: { health: LoadState<HealthReport> }) {
   const actions = useLoad(readPendingActions, [], POLL_INTERVAL_MS);
   const changes = useLoad(readChanges, []);
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
-  const problems = seesEstate()
+  const problems = canReadEstate()
     ? { ...health, data: health.data && listFindings(health.data).filter(({ problem }) => problem) }
     : undefined;
   const expirations = useExpirations(health);
   const otherCount = actions.data?.others ?? 0;
-  const roleCollections = ownCollections();
+  const roleCollections = listRoleCollections();
   return (
     <div class="page flowing">
       <div class="title">
@@ -40,7 +40,8 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
           <span>{formatDate(Date.now())}</span>
           {roleCollections.length > 0 && (
             <span>
-              Your {plural(roleCollections.length, 'collection')}: <CollectionLinks ids={roleCollections} />
+              Your {pluralize(roleCollections.length, 'collection')}:{' '}
+              <CollectionLinks ids={roleCollections} />
             </span>
           )}
         </p>
@@ -77,14 +78,14 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
           link={linkTo(['health'])}
           loaded={expirations}
           empty={
-            mayEverywhere('token:read')
+            hasGlobalPermission('token:read')
               ? `No certificates or tokens expire in the next ${LOOKAHEAD_DAYS} days.`
               : `No certificates expire in the next ${LOOKAHEAD_DAYS} days. Your role does not cover other users' tokens.`
           }
         >
           {({ text, at }) => (
             <li>
-              <span>{text}</span> <Time at={at} format={formatExact} />
+              <span>{text}</span> <Time at={at} format={formatDateTime} />
             </li>
           )}
         </Card>
@@ -98,7 +99,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
         >
           {(entry) => <EntryLine key={entry.id} entry={entry} hasValues />}
         </Card>
-        <News
+        <UpdatesButton
           text={latestClock.value > shownClock && !changes.isStale && 'Something changed. Show it'}
           onShow={refresh}
         />
@@ -116,7 +117,7 @@ function describeNoProblems(report: HealthReport | undefined): string {
 
 async function readPendingActions(signal: AbortSignal): Promise<{ own: PendingAction[]; others: number }> {
   const [proposals, pending] = await Promise.all([
-    readProposalTurns(signal),
+    readProposalActions(signal),
     readPendingMinionActions(signal),
   ]);
   const actions = proposals
@@ -130,22 +131,22 @@ async function readPendingActions(signal: AbortSignal): Promise<{ own: PendingAc
 }
 
 async function readPendingMinionActions(signal: AbortSignal): Promise<PendingAction[]> {
-  if (!mayEverywhere('minion:write')) return [];
-  const { items, next_cursor } = await call('GET /inventories', { query: { state: 'pending' }, signal });
+  if (!hasGlobalPermission('minion:write')) return [];
+  const { items, next_cursor } = await callApi('GET /inventories', { query: { state: 'pending' }, signal });
   if (items.length === 0) return [];
   const text = `Accept or refuse ${next_cursor ? 'more than ' : ''}${formatCount(items.length, 'pending minion')}`;
   return [{ text, link: linkTo(['minions'], { show: 'pending' }), note: '' }];
 }
 
-async function readChanges(signal: AbortSignal): Promise<Entry[]> {
+async function readChanges(signal: AbortSignal): Promise<ActivityEntry[]> {
   const since = new Date(Date.now() - DAY_MS).toISOString();
   // A page of the audit log can be empty if its search ran out of time among routine records.
   const read = (show: string) =>
     readPages(async (cursor) => {
-      const page = await readEntries({ show, since }, cursor, signal);
+      const page = await readActivityEntries({ show, since }, cursor, signal);
       return { ...page, items: page.items.filter(({ outcome }) => outcome?.result !== 'proposed') };
-    }, ROWS_SHOWN + 1);
-  if (!mayEverywhere('audit:read')) return await read('pillars');
+    }, MAX_CARD_ROWS + 1);
+  if (!hasGlobalPermission('audit:read')) return await read('pillars');
   // Only an audit log in a JSON file can be searched.
   return await read('change').catch((error) =>
     hasStatus(error, 409) ? read('pillars') : Promise.reject(error),
@@ -153,15 +154,15 @@ async function readChanges(signal: AbortSignal): Promise<Entry[]> {
 }
 
 /** The health report identifies tokens by ID, so this looks up each token's user if the viewer may list tokens. */
-function useExpirations(health: Loaded<HealthReport>) {
+function useExpirations(health: LoadState<HealthReport>) {
   const upcoming = health.data?.ends.filter(
     ({ at }) => Date.parse(at) < Date.now() + LOOKAHEAD_DAYS * DAY_MS,
   );
-  const hasTokens = mayEverywhere('token:read') && upcoming?.some(({ kind }) => kind === 'token');
+  const hasTokens = hasGlobalPermission('token:read') && upcoming?.some(({ kind }) => kind === 'token');
   const tokens = useLoad(
     (signal) =>
       hasTokens
-        ? readPages((cursor) => call('GET /tokens', { query: { cursor, limit: PAGE_ROWS }, signal }))
+        ? readPages((cursor) => callApi('GET /tokens', { query: { cursor, limit: PAGE_SIZE }, signal }))
         : undefined,
     [hasTokens],
   );
@@ -169,5 +170,5 @@ function useExpirations(health: Loaded<HealthReport>) {
     const holder = kind === 'token' && tokens.data?.find(({ id }) => id === name)?.sub;
     return { at, text: holder ? `The token for ${holder}` : `The ${kind} ${name}` };
   });
-  return seesEstate() ? { ...health, data } : undefined;
+  return canReadEstate() ? { ...health, data } : undefined;
 }

@@ -1,14 +1,14 @@
-import { markersIn } from '@colonnade/value/outline';
+import { listMarkers } from '@colonnade/value/outline';
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Version } from '../../api/pillars.ts';
-import { mayOn } from '../../api/rights.ts';
+import type { PillarVersionView } from '../../api/pillars.ts';
+import { hasPermissionOn } from '../../api/rights.ts';
 import { setQuery } from '../../lib/address.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { definitionOf } from '../../lib/policies.ts';
+import { toPolicyDefinition } from '../../lib/policies.ts';
 import { Button } from '../../parts/controls.tsx';
 import { Editor } from '../../parts/editor.tsx';
-import { canRestore, PutBack } from '../../parts/put-back.tsx';
+import { canRestore, RestoreForm } from '../../parts/put-back.tsx';
 import { Delete, Move, Rename, Seal } from './forms.tsx';
 
 const FORMS = { Rename, Move, Seal, Delete };
@@ -16,9 +16,9 @@ const FORMS = { Rename, Move, Seal, Delete };
 type Task = keyof typeof FORMS | 'Change' | 'restore';
 type ActionsProps = {
   pid: string;
-  now: Version;
-  shown: Version;
-  before: Version | undefined;
+  now: PillarVersionView;
+  shown: PillarVersionView;
+  before: PillarVersionView | undefined;
   /** Shown above the buttons while no form is open. */
   children: ComponentChildren;
 };
@@ -33,7 +33,8 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
     focusOn('.version');
   };
   if (task === 'Change') return <Editor pid={pid} onClose={close} />;
-  if (task === 'restore') return <PutBack reversal={{ pid, seen: now, wanted: desired }} onClose={close} />;
+  if (task === 'restore')
+    return <RestoreForm reversal={{ pid, seen: now, wanted: desired }} onClose={close} />;
   if (task !== undefined) {
     const Form = FORMS[task];
     return <Form pillar={{ ...now, pid }} onClose={close} />;
@@ -41,7 +42,7 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
   return (
     <>
       {children}
-      {mayOn('pillar:write', now) && (
+      {hasPermissionOn('pillar:write', now) && (
         <div class="row">
           {(shown === now ? listAvailableTasks(now) : []).map((action) => (
             <Button
@@ -67,17 +68,19 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
   );
 }
 
-function listAvailableTasks(pillar: Version): Task[] {
+function listAvailableTasks(pillar: PillarVersionView): Task[] {
   if (pillar.op === 'delete') return [];
   // Moving or renaming a secret could expose it to people who could not read it before.
   const hasSecret =
     pillar.outline === undefined
       ? pillar.is_secret
-      : markersIn(pillar.outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
-  const canRelocate = !hasSecret || mayOn('secret:reveal', pillar);
+      : listMarkers(pillar.outline).some(({ tag }) => tag === '!sealed' || tag === '!generate');
+  const canRelocate = !hasSecret || hasPermissionOn('secret:reveal', pillar);
   const belongsToTask = pillar.tgt_type === 'task' || pillar.tgt_type === 'task_tpl';
   const isSealable =
-    !pillar.is_secret && pillar.name !== 'colonnade_merge' && definitionOf(pillar.name, pillar) === undefined;
+    !pillar.is_secret &&
+    pillar.name !== 'colonnade_merge' &&
+    toPolicyDefinition(pillar.name, pillar) === undefined;
   return [
     'Change',
     ...(canRelocate && !belongsToTask ? (['Rename', 'Move'] as const) : []),

@@ -1,31 +1,37 @@
 // Forms for renaming, moving, sealing and deleting a pillar.
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { showName, warnAboutName } from '@colonnade/value/json';
+import { formatName, getNameWarning } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
-import { relocate, restore, seal, useImpact, type Version } from '../../api/pillars.ts';
-import { mayOn } from '../../api/rights.ts';
-import { keepInMemory } from '../../editor/drafts.ts';
+import {
+  type PillarVersionView,
+  relocatePillar,
+  restorePillar,
+  sealPillar,
+  useImpact,
+} from '../../api/pillars.ts';
+import { hasPermissionOn } from '../../api/rights.ts';
+import { keepDraftsInMemory } from '../../editor/drafts.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { useScopeChoice } from '../../parts/scope-choice.tsx';
-import { announce } from '../../parts/toast.tsx';
+import { showToast } from '../../parts/toast.tsx';
 
-type FormProps = { pillar: Version & { pid: string }; onClose: () => void };
-type Destination = Pick<Version, 'pillarenv' | 'name'>;
+type FormProps = { pillar: PillarVersionView & { pid: string }; onClose: () => void };
+type Destination = Pick<PillarVersionView, 'pillarenv' | 'name'>;
 
 export function Rename({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const [name, setName] = useState(pillar.name);
   const destination = { pillarenv: pillar.pillarenv, name };
   const isNew = name !== '' && name !== pillar.name;
-  const warning = warnAboutName(name);
-  const isCovered = mayOn('pillar:write', destination);
-  const successMessage = `${showName(pillar.name)} was renamed to ${showName(name)}.`;
+  const warning = getNameWarning(name);
+  const isCovered = hasPermissionOn('pillar:write', destination);
+  const successMessage = `${formatName(pillar.name)} was renamed to ${formatName(name)}.`;
   return (
-    <Confirm
-      title={`Rename ${showName(pillar.name)}`}
+    <ConfirmForm
+      title={`Rename ${formatName(pillar.name)}`}
       action="Rename"
       onConfirm={
         isNew && isCovered
@@ -48,7 +54,7 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
       {warning && <p class="alarm">Warning: {warning}.</p>}
       {isNew && !isCovered && <p class="alarm">Your role does not cover this name.</p>}
       <ImpactSummary pid={pillar.pid} text="Their states must read the new name." />
-    </Confirm>
+    </ConfirmForm>
   );
 }
 
@@ -57,11 +63,11 @@ export function Move({ pillar: opened, onClose }: FormProps) {
   const { pillarenv, field } = useScopeChoice('Move it to');
   const destination =
     pillarenv && pillarenv !== pillar.pillarenv ? { pillarenv, name: pillar.name } : undefined;
-  const isCovered = destination !== undefined && mayOn('pillar:write', destination);
-  const successMessage = `${showName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
+  const isCovered = destination !== undefined && hasPermissionOn('pillar:write', destination);
+  const successMessage = `${formatName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
   return (
-    <Confirm
-      title={`Move ${showName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
+    <ConfirmForm
+      title={`Move ${formatName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
       action="Move"
       onConfirm={
         isCovered
@@ -82,7 +88,7 @@ export function Move({ pillar: opened, onClose }: FormProps) {
         pid={pillar.pid}
         text={pillarenv === 'base' ? '' : 'Those outside the new scope lose it.'}
       />
-    </Confirm>
+    </ConfirmForm>
   );
 }
 
@@ -98,28 +104,28 @@ async function relocateWithUndo(
   reason: string,
   successMessage: string,
 ): Promise<void> {
-  const moved = await relocate(pillar, destination, reason);
-  announce(successMessage, () => relocate(moved, pillar));
+  const moved = await relocatePillar(pillar, destination, reason);
+  showToast(successMessage, () => relocatePillar(moved, pillar));
 }
 
 export function Seal({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const save = async (reason: string) => {
-    await seal(pillar, reason);
-    keepInMemory(pillar.name);
-    announce(`${showName(pillar.name)} is now a secret.`);
+    await sealPillar(pillar, reason);
+    keepDraftsInMemory(pillar.name);
+    showToast(`${formatName(pillar.name)} is now a secret.`);
     onClose();
   };
   return (
-    <Confirm
-      title={`Make ${showName(pillar.name)} a secret`}
+    <ConfirmForm
+      title={`Make ${formatName(pillar.name)} a secret`}
       action="Seal"
       onConfirm={save}
       onCancel={onClose}
     >
       <p>Minions get the same value, but only users who may reveal secrets can read it here.</p>
       <p class="alarm">This permanently removes the plain values from its history, and cannot be undone.</p>
-    </Confirm>
+    </ConfirmForm>
   );
 }
 
@@ -127,22 +133,22 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
   const [pillar] = useState(opened);
   const scope = describeScope(pillar.pillarenv).name;
   const save = async (reason: string) => {
-    await restore(pillar, pillar.clock, 'deleted', reason);
-    announce(`${showName(pillar.name)} was deleted from ${scope}.`, () =>
-      restore(pillar, 'deleted', pillar.clock),
+    await restorePillar(pillar, pillar.clock, 'deleted', reason);
+    showToast(`${formatName(pillar.name)} was deleted from ${scope}.`, () =>
+      restorePillar(pillar, 'deleted', pillar.clock),
     );
     onClose();
   };
   return (
-    <Confirm
-      title={`Delete ${showName(pillar.name)} from ${scope}`}
+    <ConfirmForm
+      title={`Delete ${formatName(pillar.name)} from ${scope}`}
       action="Delete"
       onConfirm={save}
       onCancel={onClose}
     >
       <ImpactSummary pid={pillar.pid} text="They will get the value from a broader scope, if there is one." />
       <p>Its history is kept, so you can restore it.</p>
-    </Confirm>
+    </ConfirmForm>
   );
 }
 
@@ -166,7 +172,7 @@ function ImpactSummary({ pid, text }: { pid: string; text: string }) {
           {referrers.slice(0, MAX_REFERRERS_SHOWN).map((referrer) => (
             <>
               <a href={linkTo(['pillars', referrer.pid])}>
-                {showName(referrer.name)} in {describeScope(referrer.pillarenv).short}
+                {formatName(referrer.name)} in {describeScope(referrer.pillarenv).short}
               </a>{' '}
             </>
           ))}

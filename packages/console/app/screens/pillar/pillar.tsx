@@ -1,21 +1,21 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useEffect } from 'preact/hooks';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
-import { readVersions, type Version } from '../../api/pillars.ts';
-import { address, linkTo, setQuery } from '../../lib/address.ts';
-import { showVersion } from '../../lib/changes.ts';
-import { formatAgo, formatCount, formatExact } from '../../lib/format.ts';
-import { definitionOf } from '../../lib/policies.ts';
+import { type PillarVersionView, readVersions } from '../../api/pillars.ts';
+import { linkTo, route, setQuery } from '../../lib/address.ts';
+import { summarizeVersion } from '../../lib/changes.ts';
+import { formatAgo, formatCount, formatDateTime } from '../../lib/format.ts';
+import { toPolicyDefinition } from '../../lib/policies.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { isWholeSecret } from '../../lib/values.ts';
 import { Button, ScopeLink, Time } from '../../parts/controls.tsx';
-import { Difference } from '../../parts/difference.tsx';
-import { InEmergency } from '../../parts/in-emergency.tsx';
+import { ValueDiff } from '../../parts/difference.tsx';
+import { EmergencyLabel } from '../../parts/in-emergency.tsx';
 import { Safeguards } from '../../parts/safeguards.tsx';
 import { Secret } from '../../parts/secret.tsx';
 import { Await } from '../../parts/states.tsx';
-import { WholeValue } from '../../parts/whole-value.tsx';
+import { ValueView } from '../../parts/whole-value.tsx';
 import { Actions } from './actions.tsx';
 import { Reach } from './reach.tsx';
 
@@ -32,7 +32,7 @@ export function Pillar({ pid }: { pid: string }) {
   const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
   const { data: versions = [], more } = loaded;
   const [current] = versions;
-  const { version } = address.value.query;
+  const { version } = route.value.query;
   const requestedIndex = versions.findIndex(({ clock }) => String(clock) === version);
   // A link may point to a version on a later page, and the diff also needs the version before that.
   useEffect(() => {
@@ -43,14 +43,14 @@ export function Pillar({ pid }: { pid: string }) {
   return (
     <div class="page pillar">
       <div class="title">
-        <h1 class="mono">{showName(current?.name ?? 'Pillar')}</h1>
+        <h1 class="mono">{formatName(current?.name ?? 'Pillar')}</h1>
         {current && (
           <p class="facts">
             <span>
               {current.op === 'delete' ? 'deleted from' : 'set for'}{' '}
               <ScopeLink pillarenv={current.pillarenv} />
             </span>
-            <span>a {definitionOf(current.name, current)?.kind ?? describeKind(current)}</span>
+            <span>a {toPolicyDefinition(current.name, current)?.kind ?? describeKind(current)}</span>
             <a href={linkTo(['activity'], { name: current.name })}>its activity</a>
           </p>
         )}
@@ -78,7 +78,15 @@ export function Pillar({ pid }: { pid: string }) {
   );
 }
 
-function Versions({ versions, shown, more }: { versions: Version[]; shown: Version; more?: () => void }) {
+function Versions({
+  versions,
+  shown,
+  more,
+}: {
+  versions: PillarVersionView[];
+  shown: PillarVersionView;
+  more?: () => void;
+}) {
   return (
     <section class="versions" aria-label="Versions">
       <h2>Versions</h2>
@@ -94,7 +102,7 @@ function Versions({ versions, shown, more }: { versions: Version[]; shown: Versi
             {version.by}, <Time at={version.at} />
             {version.emergency && ', in an emergency'}
           </span>
-          <small class="mono">{showVersion(versions, index)}</small>
+          <small class="mono">{summarizeVersion(versions, index)}</small>
         </button>
       ))}
       {more && (
@@ -113,61 +121,61 @@ function VersionDetail({
   before,
 }: {
   pid: string;
-  now: Version;
-  shown: Version;
-  before?: Version;
+  now: PillarVersionView;
+  shown: PillarVersionView;
+  before?: PillarVersionView;
 }) {
   const isInForce = shown === now && now.op !== 'delete';
   return (
     <section class="version" tabIndex={-1}>
       <h2>
         {shown.by} {OPERATION_LABELS[shown.op]}
-        {shown.emergency && <InEmergency proposal={shown.emergency} />}{' '}
+        {shown.emergency && <EmergencyLabel proposal={shown.emergency} />}{' '}
         <small>
-          {formatExact(shown.at)}, {formatAgo(shown.at)}
+          {formatDateTime(shown.at)}, {formatAgo(shown.at)}
         </small>
         {shown.reason && <q>{shown.reason}</q>}
       </h2>
       <Actions pid={pid} now={now} shown={shown} before={before}>
         {before && shown.op === 'move' ? (
           <p>
-            Previously, it was <b class="mono">{showName(before.name)}</b> in{' '}
+            Previously, it was <b class="mono">{formatName(before.name)}</b> in{' '}
             <ScopeLink pillarenv={before.pillarenv} />.
           </p>
         ) : (
-          before && <Difference before={before} after={shown} />
+          before && <ValueDiff before={before} after={shown} />
         )}
       </Actions>
       <h3>{isInForce ? 'Current value' : 'Value of this version'}</h3>
       {isInForce && isWholeSecret(now) ? (
         <Secret key={now.clock} pid={pid} place={now} />
       ) : (
-        <WholeValue
+        <ValueView
           key={shown.clock}
           holder={shown}
           pid={pid}
           placeOf={isInForce ? () => now : undefined}
-          linkTarget={(target) => <Targets {...target} />}
+          linkTarget={(target) => <ReferenceTargets {...target} />}
         />
       )}
     </section>
   );
 }
 
-function describeKind(version: Version): string {
+function describeKind(version: PillarVersionView): string {
   if (version.outline === undefined) return version.is_secret ? 'secret' : 'plain value';
   return version.hidden ? 'hidden value' : 'value with markers';
 }
 
 /** Links to the possible targets of a reference. Without a specific minion, that could be any pillar with this name. */
-export function Targets({ name, path }: { name: string; path: string }) {
+export function ReferenceTargets({ name, path }: { name: string; path: string }) {
   const { data } = useLoad(
-    (signal) => call('POST /pillars/search', { body: { name, limit: 5n }, signal }),
+    (signal) => callApi('POST /pillars/search', { body: { name, limit: 5n }, signal }),
     [name],
   );
   return (
     <>
-      <span class="mono">{showName(path)}</span>
+      <span class="mono">{formatName(path)}</span>
       {data?.items.map(({ pid, pillarenv }) => (
         <>
           {' · '}

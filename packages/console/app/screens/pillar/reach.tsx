@@ -1,7 +1,7 @@
-import { call, hasStatus, seesEstate } from '../../api/client.ts';
-import { PAGE_ROWS, usePages } from '../../api/load.ts';
+import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
+import { PAGE_SIZE, usePages } from '../../api/load.ts';
 import { useImpact } from '../../api/pillars.ts';
-import { go, linkTo } from '../../lib/address.ts';
+import { linkTo, navigate } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { describeScope } from '../../lib/scopes.ts';
 import { List } from '../../parts/list.tsx';
@@ -12,7 +12,7 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
   const impact = useImpact(pid).data;
   const loaded = usePages(
     (cursor, signal) =>
-      call('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_ROWS }, signal }),
+      callApi('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_SIZE }, signal }),
     [pid],
   );
   // After a deletion, this 404 may arrive before the versions that show the deletion.
@@ -46,8 +46,8 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
           <dd>{formatNumber(impact.overridden)}</dd>
         </dl>
       )}
-      {!seesEstate() && <p class="faint">Your role does not cover all minions with this pillar.</p>}
-      {seesEstate() && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
+      {!canReadEstate() && <p class="faint">Your role does not cover all minions with this pillar.</p>}
+      {canReadEstate() && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
       <Await loaded={loaded} what="the minions">
         {(minions) =>
           minions.length > 0 && (
@@ -57,7 +57,7 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
               label="Minions"
               rows={minions}
               more={loaded.more}
-              onOpen={(minion) => seesEstate() && go(linkToMinion(minion))}
+              onOpen={(minion) => canReadEstate() && navigate(linkToMinion(minion))}
             >
               {(minion) => (
                 <div class="member">

@@ -1,15 +1,15 @@
 import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { call, isAdmin, withReason } from '../../api/client.ts';
+import { callApi, isAdmin, withReason } from '../../api/client.ts';
 import { isTransient, refresh, useAction, useLoad } from '../../api/load.ts';
-import { isUser, mayAcknowledge } from '../../api/protections.ts';
+import { canAcknowledge, isCurrentUser } from '../../api/protections.ts';
 import { formatCount } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { ActionError } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
-import { hidesEffects } from './plan.tsx';
+import { showToast } from '../../parts/toast.tsx';
+import { hasUnlistedEffects } from './plan.tsx';
 
 /** Steps that cannot be undone, and therefore ask for confirmation. */
 const STEPS = {
@@ -29,7 +29,7 @@ export function Decisions({ proposal, plan, isStale }: Props) {
   const [pendingStep, setPendingStep] = useState<Step>();
   const { run, error, isBusy } = useAction();
   const acknowledgeCheck = useLoad(
-    () => (state === 'overridden' ? mayAcknowledge(proposal) : undefined),
+    () => (state === 'overridden' ? canAcknowledge(proposal) : undefined),
     [id],
   );
   const [isOnlyApproved, setOnlyApproved] = useState(false);
@@ -45,33 +45,36 @@ export function Decisions({ proposal, plan, isStale }: Props) {
         refresh();
         throw error;
       });
-      announce(`You ${pastTense} it.`);
+      showToast(`You ${pastTense} it.`);
       // This component disappears once the proposal has ended.
       if (pastTense !== 'approved') focusOn('main');
     });
   const params = { id };
-  const approve = () => call('POST /proposals/:id/approve', { params, body: { digest: plan?.digest ?? '' } });
+  const approve = () =>
+    callApi('POST /proposals/:id/approve', { params, body: { digest: plan?.digest ?? '' } });
   const approveAndApply = async () => {
     await approve();
-    await call('POST /proposals/:id/apply', { params }).catch((error) => {
+    await callApi('POST /proposals/:id/apply', { params }).catch((error) => {
       setOnlyApproved(true);
       // The toast stays up even if the page cannot be reloaded.
-      announce(`You approved it, but ${isTransient(error) ? 'it may not have been' : 'it was not'} applied.`);
+      showToast(
+        `You approved it, but ${isTransient(error) ? 'it may not have been' : 'it was not'} applied.`,
+      );
       throw error;
     });
   };
   const runStep = (step: Step, reason: string) => {
     const { route, done } = STEPS[step];
-    const send = () => call(`POST /proposals/:id/${route}`, { params, headers: withReason(reason) });
+    const send = () => callApi(`POST /proposals/:id/${route}`, { params, headers: withReason(reason) });
     decide(done, step === 'Approve and apply' ? approveAndApply : send);
   };
   const isLastApproval = plan?.may.approve && lacksOnlyOwnApproval(plan);
   // It must be possible to close a proposal even if its plan fails.
-  const canClose = plan?.may.close ?? (state === 'open' && (isUser(author) || isAdmin()));
+  const canClose = plan?.may.close ?? (state === 'open' && (isCurrentUser(author) || isAdmin()));
   const offeredSteps: [Step, boolean | undefined][] = [
     ['Apply', plan?.may.apply],
     ['Acknowledge', acknowledgeCheck.data],
-    [isUser(author) ? 'Withdraw' : 'Reject', canClose],
+    [isCurrentUser(author) ? 'Withdraw' : 'Reject', canClose],
   ];
   const disabled = isBusy || isStale;
   const cancel = () => {
@@ -130,7 +133,7 @@ function lacksOnlyOwnApproval({ needs }: ProposalPlan): boolean {
     unmet.length > 0 &&
     unmet.every(
       ({ approvals, approvers, approved_by }) =>
-        approved_by.length + 1 === approvals && (needs.length === 1 || approvers.some(isUser)),
+        approved_by.length + 1 === approvals && (needs.length === 1 || approvers.some(isCurrentUser)),
     )
   );
 }
@@ -144,9 +147,9 @@ type ConfirmStepProps = {
 
 function ConfirmStep({ step, plan, onTake, onCancel }: ConfirmStepProps) {
   const isApply = STEPS[step].route === 'apply';
-  const affected = plan && !hidesEffects(plan) ? plan.effects?.affected : undefined;
+  const affected = plan && !hasUnlistedEffects(plan) ? plan.effects?.affected : undefined;
   return (
-    <Confirm
+    <ConfirmForm
       title={`${step} this ${step === 'Acknowledge' ? 'emergency' : 'proposal'}`}
       action={isApply && affected !== undefined ? `${step} for ${formatCount(affected, 'minion')}` : step}
       onConfirm={async (reason) => onTake(step, reason)}
@@ -154,6 +157,6 @@ function ConfirmStep({ step, plan, onTake, onCancel }: ConfirmStepProps) {
       onCancel={onCancel}
     >
       {isApply && <p>This saves the changes shown below.</p>}
-    </Confirm>
+    </ConfirmForm>
   );
 }

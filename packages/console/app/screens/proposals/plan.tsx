@@ -1,15 +1,15 @@
 // Styles the sections of a review. What they contain, and in which order, is the same as in the CLI.
 import type { EffectRow, RecordRow, ReviewRow, ReviewSection } from '@colonnade/api-client/review';
 import type { ProposalPlan } from '@colonnade/contracts';
-import { describeCoverage, type Sides } from '@colonnade/value/changes';
+import { type ChangeSides, describeCoverage } from '@colonnade/value/changes';
 import { escapeInvisible } from '@colonnade/value/json';
-import { address, linkTo } from '../../lib/address.ts';
+import { linkTo, route } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { isSame } from '../../lib/values.ts';
-import { Filter } from '../../parts/controls.tsx';
-import { Difference } from '../../parts/difference.tsx';
+import { isSameValue } from '../../lib/values.ts';
+import { FilterInput } from '../../parts/controls.tsx';
+import { ValueDiff } from '../../parts/difference.tsx';
 import { Secret } from '../../parts/secret.tsx';
-import { describeInWords } from './words.ts';
+import { describeMembershipOrMove } from './words.ts';
 
 const OPERATION_LABELS = { create: 'Create', update: 'Change', delete: 'Delete' };
 const LABELS: Readonly<Record<string, string>> = {
@@ -24,7 +24,7 @@ export function Review({ sections, proposal }: { sections: readonly ReviewSectio
     <section key={id} class={isAlarming ? 'sheet alarming' : 'sheet'} aria-label={LABELS[id] ?? title}>
       <header>
         <h2>{title}</h2>
-        {id === 'effects' && <Filter label="Find a minion" />}
+        {id === 'effects' && <FilterInput label="Find a minion" />}
       </header>
       {id === 'effects' ? (
         <FilteredEffects rows={rows.filter((row) => row.kind === 'effect')} />
@@ -59,7 +59,7 @@ function Row({ row, proposal }: { row: ReviewRow; proposal: string }) {
 
 function ChangedRecord({ change, sides }: RecordRow) {
   const { op, path, scope, secret } = change;
-  const sentence = describeInWords(change);
+  const sentence = describeMembershipOrMove(change);
   if (sentence !== undefined) return <p>{escapeInvisible(sentence)}</p>;
   const hasValues = sides.before !== undefined || sides.after !== undefined;
   return (
@@ -77,11 +77,11 @@ function ChangedRecord({ change, sides }: RecordRow) {
   );
 }
 
-function Values({ before, after }: Sides) {
+function Values({ before, after }: ChangeSides) {
   const [oldSide, newSide] = [before, after].map((outline) =>
     outline === undefined ? undefined : { outline },
   );
-  return <Difference before={oldSide} after={newSide} />;
+  return <ValueDiff before={oldSide} after={newSide} />;
 }
 
 function Effect({ path, env, who, sides, remark, isUncertain }: EffectRow & { isUncertain?: boolean }) {
@@ -92,7 +92,7 @@ function Effect({ path, env, who, sides, remark, isUncertain }: EffectRow & { is
         {env && ` in the environment ${env}`} {isUncertain && <small class="kind">may apply</small>}
         {remark && (sides ? ` (${remark})` : ` ${escapeInvisible(remark)}`)}
       </p>
-      {sides && !isSame(sides.before, sides.after) && <Values {...sides} />}
+      {sides && !isSameValue(sides.before, sides.after) && <Values {...sides} />}
       <Minions {...who} />
     </>
   );
@@ -102,7 +102,7 @@ function Effect({ path, env, who, sides, remark, isUncertain }: EffectRow & { is
  * Whether it could be misleading to say that no minions are affected, because the plan's notes mention something that
  * its effects leave out.
  */
-export function hidesEffects(plan: ProposalPlan): boolean {
+export function hasUnlistedEffects(plan: ProposalPlan): boolean {
   return plan.notes.length > 0 && hasNoEffects(plan);
 }
 
@@ -114,7 +114,7 @@ export function hasNoEffects({ effects }: ProposalPlan): boolean {
 
 /** The search keeps every row that may apply to a minion, even if the row does not name it. */
 function FilteredEffects({ rows }: { rows: readonly EffectRow[] }) {
-  const searchTerm = address.value.query.q?.trim().toLowerCase() ?? '';
+  const searchTerm = route.value.query.q?.trim().toLowerCase() ?? '';
   const isNamed = ({ who }: EffectRow) =>
     searchTerm === '' || who.minions.some((minion) => minion.toLowerCase().includes(searchTerm));
   const matchingRows = rows.filter(isNamed);

@@ -1,18 +1,18 @@
-import { reviewOf, reviewOfWritten } from '@colonnade/api-client/review';
+import { buildAppliedReview, buildReview } from '@colonnade/api-client/review';
 import type { ProposalPlan, ProposalView } from '@colonnade/contracts';
-import { plural } from '@colonnade/contracts/words';
+import { pluralize } from '@colonnade/contracts/words';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { call } from '../../api/client.ts';
-import { type Loaded, useLoad } from '../../api/load.ts';
+import { callApi } from '../../api/client.ts';
+import { type LoadState, useLoad } from '../../api/load.ts';
 import { useRoleTree } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
-import { formatCount, formatExact } from '../../lib/format.ts';
+import { formatCount, formatDateTime } from '../../lib/format.ts';
 import { Time } from '../../parts/controls.tsx';
 import { Await } from '../../parts/states.tsx';
 import { Decisions } from './decisions.tsx';
-import { hasNoEffects, hidesEffects, Review } from './plan.tsx';
-import { describeState } from './words.ts';
+import { hasNoEffects, hasUnlistedEffects, Review } from './plan.tsx';
+import { describeProposalState } from './words.ts';
 
 const END_STATE_LABELS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
 const CLOSE_REASON_LABELS: Readonly<Record<string, string>> = {
@@ -23,11 +23,11 @@ const CLOSE_REASON_LABELS: Readonly<Record<string, string>> = {
 
 /** Shows what a proposal would do now, who has approved that plan, and the actions available to the user. */
 export function Proposal({ id }: { id: string }) {
-  const loaded = useLoad((signal) => call('GET /proposals/:id', { params: { id }, signal }), [id]);
+  const loaded = useLoad((signal) => callApi('GET /proposals/:id', { params: { id }, signal }), [id]);
   const proposal = loaded.data;
   const isOpen = proposal?.state === 'open';
   const plan = useLoad(
-    (signal) => (isOpen ? call('GET /proposals/:id/effects', { params: { id }, signal }) : undefined),
+    (signal) => (isOpen ? callApi('GET /proposals/:id/effects', { params: { id }, signal }) : undefined),
     [id, isOpen],
   );
   const isUndecided = isOpen ? Boolean(plan.data ?? plan.error) : proposal?.waiting;
@@ -60,13 +60,13 @@ function Facts({ proposal }: { proposal: ProposalView }) {
   const { state, author, created_at, expires_at, protections, repository, commit } = proposal;
   return (
     <p class="facts">
-      <b class={proposal.waiting ? `state ${state}` : 'state'}>{describeState(proposal)}</b>
+      <b class={proposal.waiting ? `state ${state}` : 'state'}>{describeProposalState(proposal)}</b>
       <span>
         by {escapeInvisible(author)}, <Time at={created_at} />
       </span>
       {protections.length > 0 && (
         <span>
-          {plural(protections.length, 'protection')} {protections.join(', ')}
+          {pluralize(protections.length, 'protection')} {protections.join(', ')}
         </span>
       )}
       {repository && (
@@ -74,16 +74,16 @@ function Facts({ proposal }: { proposal: ProposalView }) {
           repository {repository}, commit <span class="mono">{commit?.slice(0, 12)}</span>
         </span>
       )}
-      {state === 'open' && <span>expires {formatExact(expires_at)}</span>}
+      {state === 'open' && <span>expires {formatDateTime(expires_at)}</span>}
     </p>
   );
 }
 
-function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Loaded<ProposalPlan> }) {
+function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: LoadState<ProposalPlan> }) {
   const { id, changes, changes_more } = proposal;
   // A stale plan lists no changes, so fall back to the proposal's own list.
   const buildSections = (plan: ProposalPlan) =>
-    reviewOf(plan.changes.length > 0 ? plan : { ...plan, changes, changes_more }, 'It cannot be applied');
+    buildReview(plan.changes.length > 0 ? plan : { ...plan, changes, changes_more }, 'It cannot be applied');
   useRoleTree();
   return (
     <div class="review" aria-busy={loaded.isStale}>
@@ -93,7 +93,7 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
             <div class="sheets">
               <Warnings proposal={proposal} plan={plan} />
               <Review sections={buildSections(plan)} proposal={id} />
-              {hasNoEffects(plan) && !hidesEffects(plan) && (
+              {hasNoEffects(plan) && !hasUnlistedEffects(plan) && (
                 <p class="faint">No minion's pillar would change.</p>
               )}
               {!plan.effects && plan.problems.length === 0 && (
@@ -110,7 +110,7 @@ function OpenProposal({ proposal, loaded }: { proposal: ProposalView; loaded: Lo
 
 function PastProposal({ proposal }: { proposal: ProposalView }) {
   const { id, state, ended, written, approvals, changes, changes_more } = proposal;
-  const sections = written ? reviewOfWritten(written) : reviewOf({ changes, changes_more });
+  const sections = written ? buildAppliedReview(written) : buildReview({ changes, changes_more });
   return (
     <div class="review">
       <div class="sheets">

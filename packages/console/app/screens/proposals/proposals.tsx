@@ -1,24 +1,24 @@
 import type { ProposalView } from '@colonnade/contracts';
 import { escapeInvisible } from '@colonnade/value/json';
 import { useMemo } from 'preact/hooks';
-import { call, hasStatus, seesEstate } from '../../api/client.ts';
+import { callApi, canReadEstate, hasStatus } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
-import { readWaiting } from '../../api/proposals.ts';
-import { address, go, linkTo } from '../../lib/address.ts';
+import { readWaitingProposals } from '../../api/proposals.ts';
+import { linkTo, navigate, route } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
-import { Filter, Time } from '../../parts/controls.tsx';
+import { FilterInput, Time } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await, EmptyState } from '../../parts/states.tsx';
-import { describeState, summarizeChanges } from './words.ts';
+import { describeProposalState, summarizeChanges } from './words.ts';
 
 /** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
 export function Proposals() {
-  const waiting = useLoad(readWaiting, []);
+  const waiting = useLoad(readWaitingProposals, []);
   const allProposals = usePages(
-    (cursor, signal) => call('GET /proposals', { query: { cursor }, signal }),
+    (cursor, signal) => callApi('GET /proposals', { query: { cursor }, signal }),
     [],
   );
-  const searchTerm = address.value.query.q?.trim().toLowerCase() ?? '';
+  const searchTerm = route.value.query.q?.trim().toLowerCase() ?? '';
   const rows = useMemo(() => {
     if (waiting.data === undefined || allProposals.data === undefined) return undefined;
     const ids = new Set(waiting.data.map(({ id }) => id));
@@ -38,11 +38,11 @@ export function Proposals() {
         {waiting.data && (
           <p class="facts">
             <span>{formatNumber(waiting.data.length)} waiting</span>
-            {!seesEstate() && <span>Your roles let you see only your own proposals.</span>}
+            {!canReadEstate() && <span>Your roles let you see only your own proposals.</span>}
           </p>
         )}
         <div class="tools spaced">
-          <Filter label="Filter proposals" />
+          <FilterInput label="Filter proposals" />
         </div>
       </div>
       <div class="table wide">
@@ -65,7 +65,7 @@ export function Proposals() {
 function toSearchText(proposal: ProposalView): string {
   const { id, reason, author, changes } = proposal;
   const changed = changes.flatMap(({ scope, path }) => [scope, path]);
-  return [id, reason, author, describeState(proposal), ...changed].join('\n').toLowerCase();
+  return [id, reason, author, describeProposalState(proposal), ...changed].join('\n').toLowerCase();
 }
 
 type RowsProps = { proposals: ProposalView[]; more?: () => void; isFiltered: boolean };
@@ -86,13 +86,13 @@ function Rows({ proposals, more, isFiltered }: RowsProps) {
       label="Proposals"
       rows={proposals}
       more={more}
-      onOpen={({ id }) => go(linkTo(['proposals', id]))}
+      onOpen={({ id }) => navigate(linkTo(['proposals', id]))}
     >
       {(proposal) => (
         <div class={proposal.waiting ? 'offer waiting' : 'offer'}>
           <b>{escapeInvisible(proposal.reason)}</b>
           <span class={proposal.waiting ? (proposal.state === 'open' ? 'is' : 'urgent') : undefined}>
-            {describeState(proposal)}
+            {describeProposalState(proposal)}
           </span>
           <span>{escapeInvisible(summarizeChanges(proposal))}</span>
           <span>

@@ -4,7 +4,7 @@ import type { Value } from '@colonnade/value/json';
 
 const LIST_FORMAT = new Intl.ListFormat('en');
 
-export function describeState({ state, waiting, outdated, ended, for_git }: ProposalView): string {
+export function describeProposalState({ state, waiting, outdated, ended, for_git }: ProposalView): string {
   if (state === 'open' && for_git) return 'for git';
   if (state === 'open' && outdated !== undefined) return 'outdated';
   if (ended?.how === 'used') return 'secret used';
@@ -22,7 +22,7 @@ export function summarizeChanges({ changes: [first, ...others], changes_more }: 
 }
 
 /** Returns a sentence for a change that reads badly as a diff: a minion's memberships, or a pillar's move. */
-export function describeInWords({
+export function describeMembershipOrMove({
   op,
   kind,
   scope,

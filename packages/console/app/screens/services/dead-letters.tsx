@@ -1,18 +1,18 @@
 import { useState } from 'preact/hooks';
-import { call, type Item, withReason } from '../../api/client.ts';
+import { callApi, type ListItem, withReason } from '../../api/client.ts';
 import { refresh, useAction, usePages } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
-import { formatAgo, formatCount, formatExact } from '../../lib/format.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
+import { formatAgo, formatCount, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { Button, Time } from '../../parts/controls.tsx';
 import { Modal } from '../../parts/modal.tsx';
 import { Panel, Table } from '../../parts/sheet.tsx';
 import { ActionError, Await } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
-import { attributeOf, EventDialog, EventName } from './event.tsx';
+import { showToast } from '../../parts/toast.tsx';
+import { EventDialog, EventName, formatEventAttribute } from './event.tsx';
 
-type DeadLetter = Item<'GET /services/:id/dead-letters'>;
+type DeadLetter = ListItem<'GET /services/:id/dead-letters'>;
 type LetterSelection = DeadLetter | 'all';
 type Props = { service: string; count: number };
 
@@ -20,7 +20,7 @@ const LETTER_PAGE_SIZE = '20';
 
 /** The events that a subscriber never acknowledged. */
 export function DeadLetters({ service, count }: Props) {
-  if (count > 0 && mayEverywhere('service:write')) return <Letters service={service} count={count} />;
+  if (count > 0 && hasGlobalPermission('service:write')) return <Letters service={service} count={count} />;
   return (
     <Panel title="Dead letters" count={count}>
       <p class="faint">
@@ -35,7 +35,7 @@ export function DeadLetters({ service, count }: Props) {
 function Letters({ service: id, count }: Props) {
   const letters = usePages(
     (cursor, signal) =>
-      call('GET /services/:id/dead-letters', {
+      callApi('GET /services/:id/dead-letters', {
         params: { id },
         query: { cursor, limit: LETTER_PAGE_SIZE },
         signal,
@@ -77,7 +77,7 @@ function Letters({ service: id, count }: Props) {
               Reason: (letter) => <span class="urgent">{letter.reason}</span>,
               Attempts: (letter) => letter.attempts,
               Failed: (letter) => <Time at={letter.stored_at} format={formatAgo} />,
-              Actions: (letter) => renderButtons(letter, attributeOf(letter.event, 'id')),
+              Actions: (letter) => renderButtons(letter, formatEventAttribute(letter.event, 'id')),
             }}
           />
         )}
@@ -86,7 +86,7 @@ function Letters({ service: id, count }: Props) {
       {shown && (
         <EventDialog
           event={shown.event}
-          facts={{ Failed: formatExact(shown.stored_at), Reason: shown.reason }}
+          facts={{ Failed: formatDateTime(shown.stored_at), Reason: shown.reason }}
           buttons={renderButtons(shown)}
           onClose={close}
         />
@@ -105,10 +105,10 @@ function Discard({
   choice: LetterSelection;
   onClose: () => void;
 }) {
-  const title = `Discard ${choice === 'all' ? 'all dead letters' : attributeOf(choice.event, 'id')}?`;
+  const title = `Discard ${choice === 'all' ? 'all dead letters' : formatEventAttribute(choice.event, 'id')}?`;
   return (
     <Modal label={title} onClose={onClose}>
-      <Confirm
+      <ConfirmForm
         title={title}
         action="Discard"
         onConfirm={(reason) => resolveDeadLetters('discard', service, choice, reason).then(onClose)}
@@ -118,7 +118,7 @@ function Discard({
           <b>{service}</b> will never receive {choice === 'all' ? 'these events' : 'this event'}. You can’t
           undo this.
         </p>
-      </Confirm>
+      </ConfirmForm>
     </Modal>
   );
 }
@@ -132,9 +132,9 @@ async function resolveDeadLetters(
 ): Promise<void> {
   const body = choice === 'all' ? {} : { number: BigInt(choice.number) };
   const request = { params: { id }, body, headers: withReason(reason) };
-  const { count } = await call(`POST /services/:id/dead-letters/${action}`, request).finally(refresh);
+  const { count } = await callApi(`POST /services/:id/dead-letters/${action}`, request).finally(refresh);
   const eventCount = formatCount(count, 'event');
-  announce(
+  showToast(
     action === 'replay' ? `Put ${eventCount} back in the inbox of ${id}.` : `Discarded ${eventCount}.`,
   );
   // The button is about to disappear with its row.

@@ -1,14 +1,14 @@
-import { isMapping, showName, type Value, type ValueObject } from '@colonnade/value/json';
+import { formatName, isMapping, type Value, type ValueObject } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
-import { writeJson } from '../../lib/values.ts';
+import { formatJson } from '../../lib/values.ts';
 import { Button } from '../../parts/controls.tsx';
 import { CopyButton } from '../../parts/copy.tsx';
 import { Details, Modal, Notice } from '../../parts/modal.tsx';
 
 /** A refused body may be any JSON, so no attribute can be taken for granted. */
-export function attributeOf(event: Value, name: string): string {
+export function formatEventAttribute(event: Value, name: string): string {
   const value = isMapping(event) ? event[name] : undefined;
-  return typeof value === 'string' && value !== '' ? showName(value) : '';
+  return typeof value === 'string' && value !== '' ? formatName(value) : '';
 }
 
 /** An event's ID, which opens the event, above its type. */
@@ -16,9 +16,9 @@ export function EventName({ event, onOpen }: { event: Value; onOpen: () => void 
   return (
     <div>
       <Button class="link mono" onClick={onOpen}>
-        {attributeOf(event, 'id') || '(no ID)'}
+        {formatEventAttribute(event, 'id') || '(no ID)'}
       </Button>
-      <small class="below mono">{attributeOf(event, 'type')}</small>
+      <small class="below mono">{formatEventAttribute(event, 'type')}</small>
     </div>
   );
 }
@@ -31,7 +31,7 @@ type DialogProps = {
 };
 
 export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
-  const title = `Event ${attributeOf(event, 'id') || 'without an ID'}`;
+  const title = `Event ${formatEventAttribute(event, 'id') || 'without an ID'}`;
   const fields: ValueObject = isMapping(event) ? event : { data: event };
   const { data, ...attributes } = fields;
   return (
@@ -41,13 +41,17 @@ export function EventDialog({ event, facts, buttons, onClose }: DialogProps) {
         onClose={onClose}
         otherButton={
           <>
-            <CopyButton label="Copy the event" text={() => writeJson(event, '\n')} />
+            <CopyButton label="Copy the event" text={() => formatJson(event, '\n')} />
             {buttons}
           </>
         }
       >
         <Details
-          rows={{ Type: attributeOf(event, 'type'), Subject: attributeOf(event, 'subject'), ...facts }}
+          rows={{
+            Type: formatEventAttribute(event, 'type'),
+            Subject: formatEventAttribute(event, 'subject'),
+            ...facts,
+          }}
         />
         {data === undefined ? <p class="faint">{explainNoData(attributes)}</p> : <Json value={data} />}
         <details open={data === undefined}>
@@ -68,7 +72,7 @@ function explainNoData(attributes: ValueObject): string {
 function Json({ value }: { value: Value }) {
   return (
     <pre class="big block mono" translate={false}>
-      {writeJson(value, '\n')}
+      {formatJson(value, '\n')}
     </pre>
   );
 }

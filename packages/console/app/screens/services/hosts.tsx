@@ -1,18 +1,18 @@
-import { call, type Item } from '../../api/client.ts';
+import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { formatAgo } from '../../lib/format.ts';
 import { Panel } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
-import { State } from '../system/state.tsx';
+import { StatusBadge } from '../system/state.tsx';
 import type { Status } from '../system/tone.ts';
-import { LIST_EVERY_MS } from './services.tsx';
+import { LIST_POLL_INTERVAL_MS } from './services.tsx';
 
 /** The hosts that may act as a service. Colonnade knows them only by their enrollments. */
 export function Hosts({ service: id }: { service: string }) {
   const loaded = useLoad(
-    (signal) => call('GET /services/:id/enrolments', { params: { id }, signal }),
+    (signal) => callApi('GET /services/:id/enrolments', { params: { id }, signal }),
     [id],
-    LIST_EVERY_MS,
+    LIST_POLL_INTERVAL_MS,
   );
   return (
     <Panel title="Hosts" count={loaded.data?.items.length}>
@@ -26,7 +26,7 @@ export function Hosts({ service: id }: { service: string }) {
             <ul class="lines">
               {items.map((enrollment) => (
                 <li key={enrollment.id}>
-                  <code>{enrollment.id}</code> <State {...describeHost(enrollment)} />
+                  <code>{enrollment.id}</code> <StatusBadge {...describeHost(enrollment)} />
                 </li>
               ))}
             </ul>
@@ -40,7 +40,7 @@ export function Hosts({ service: id }: { service: string }) {
 function describeHost({
   last_used_at: lastUsedAt,
   expires_at: expiresAt,
-}: Item<'GET /services/:id/enrolments'>): Status {
+}: ListItem<'GET /services/:id/enrolments'>): Status {
   if (lastUsedAt !== null) return { tone: 'working', text: `Enrolled, got a token ${formatAgo(lastUsedAt)}` };
   if (expiresAt === null) return { tone: 'unknown', text: 'No use recorded' };
   return Date.parse(expiresAt) < Date.now()

@@ -1,16 +1,16 @@
 import { useState } from 'preact/hooks';
-import { call, type Item } from '../../api/client.ts';
+import { callApi, type ListItem } from '../../api/client.ts';
 import { useLoad, usePages } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
-import { address } from '../../lib/address.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
+import { route } from '../../lib/address.ts';
 import { useDebounced } from '../../lib/debounced.ts';
-import { formatAgo, formatExact } from '../../lib/format.ts';
-import { Button, Filter, Time } from '../../parts/controls.tsx';
+import { formatAgo, formatDateTime } from '../../lib/format.ts';
+import { Button, FilterInput, Time } from '../../parts/controls.tsx';
 import { Panel, Table } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
-import { attributeOf, EventDialog, EventName } from './event.tsx';
+import { EventDialog, EventName, formatEventAttribute } from './event.tsx';
 
-type RefusedEvent = Item<'GET /services/:id/refusals'>;
+type RefusedEvent = ListItem<'GET /services/:id/refusals'>;
 type Props = { service: string; search: string };
 
 const POLL_INTERVAL_MS = 10_000;
@@ -24,9 +24,9 @@ const REASON_LABELS: Partial<Record<RefusedEvent['reason'], string>> = {
 };
 
 /** The events that a service sent. Even one that only subscribes may have tried to publish, and been refused. */
-export function Published({ service, isPublisher }: { service: string; isPublisher: boolean }) {
-  const search = useDebounced(address.value.query.q?.trim() ?? '');
-  if (!mayEverywhere('service:write')) {
+export function PublishedEvents({ service, isPublisher }: { service: string; isPublisher: boolean }) {
+  const search = useDebounced(route.value.query.q?.trim() ?? '');
+  if (!hasGlobalPermission('service:write')) {
     return (
       isPublisher && (
         <Panel title="Recent events">
@@ -46,7 +46,7 @@ export function Published({ service, isPublisher }: { service: string; isPublish
 function RecentEvents({ service: id, search }: Props) {
   const loaded = usePages(
     (cursor, signal) =>
-      call('GET /services/:id/events', {
+      callApi('GET /services/:id/events', {
         params: { id },
         query: { cursor, search: search || undefined },
         signal,
@@ -54,10 +54,10 @@ function RecentEvents({ service: id, search }: Props) {
     [id, search],
     search ? undefined : POLL_INTERVAL_MS,
   );
-  const [selected, setSelected] = useState<Item<'GET /services/:id/events'>>();
+  const [selected, setSelected] = useState<ListItem<'GET /services/:id/events'>>();
   const emptyText = search ? `No stored event matches${loaded.more ? ' so far' : ''}.` : 'None are stored.';
   return (
-    <Panel title="Recent events" tools={<Filter label="Find by ID, type or subject" />}>
+    <Panel title="Recent events" tools={<FilterInput label="Find by ID, type or subject" />}>
       <Await loaded={loaded} what="the events">
         {(rows) =>
           rows.length === 0 ? (
@@ -68,7 +68,7 @@ function RecentEvents({ service: id, search }: Props) {
               rows={rows}
               columns={{
                 Event: (row) => <EventName event={row.event} onOpen={() => setSelected(row)} />,
-                Subject: (row) => attributeOf(row.event, 'subject'),
+                Subject: (row) => formatEventAttribute(row.event, 'subject'),
                 Stored: (row) => <Time at={row.stored_at} format={formatAgo} />,
               }}
             />
@@ -79,7 +79,7 @@ function RecentEvents({ service: id, search }: Props) {
       {selected && (
         <EventDialog
           event={selected.event}
-          facts={{ Stored: formatExact(selected.stored_at), Number: String(selected.number) }}
+          facts={{ Stored: formatDateTime(selected.stored_at), Number: String(selected.number) }}
           onClose={() => setSelected(undefined)}
         />
       )}
@@ -89,7 +89,7 @@ function RecentEvents({ service: id, search }: Props) {
 
 function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional: boolean }) {
   const loaded = useLoad(
-    (signal) => call('GET /services/:id/refusals', { params: { id }, signal }),
+    (signal) => callApi('GET /services/:id/refusals', { params: { id }, signal }),
     [id],
     POLL_INTERVAL_MS,
   );
@@ -97,7 +97,7 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
   const [limit, setLimit] = useState(INITIAL_REFUSAL_LIMIT);
   const rows = (loaded.data?.items ?? []).filter(({ event }) =>
     ['id', 'type', 'subject'].some((name) =>
-      attributeOf(event, name).toLowerCase().includes(search.toLowerCase()),
+      formatEventAttribute(event, name).toLowerCase().includes(search.toLowerCase()),
     ),
   );
   if (isOptional && rows.length === 0) return null;
@@ -126,7 +126,11 @@ function RefusedEvents({ service: id, search, isOptional }: Props & { isOptional
       {selected && (
         <EventDialog
           event={selected.event}
-          facts={{ When: formatExact(selected.at), Reason: selected.detail, 'Audit-ID': selected.audit_id }}
+          facts={{
+            When: formatDateTime(selected.at),
+            Reason: selected.detail,
+            'Audit-ID': selected.audit_id,
+          }}
           onClose={() => setSelected(undefined)}
         />
       )}

@@ -1,8 +1,8 @@
 import type { HealthReport } from '@colonnade/contracts';
 import { matchesEvent } from '@colonnade/contracts/event-names';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { formatAgo, formatExact, formatNumber } from '../../lib/format.ts';
+import { formatAgo, formatDateTime, formatNumber } from '../../lib/format.ts';
 import { Details } from '../../parts/modal.tsx';
 import { Panel, Table } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
@@ -11,16 +11,22 @@ import { Problems } from '../health/problems.tsx';
 import { linkToView } from '../system/views.ts';
 import { DeadLetters } from './dead-letters.tsx';
 import { Hosts } from './hosts.tsx';
-import { describeError, describeWaiting, readServices, type Service, withInbox } from './inboxes.ts';
-import { Published } from './published.tsx';
-import { DeadCount, LIST_EVERY_MS, Waiting } from './services.tsx';
+import {
+  describeBacklog,
+  describeInboxError,
+  readServices,
+  type ServiceWithInbox,
+  withInbox,
+} from './inboxes.ts';
+import { PublishedEvents } from './published.tsx';
+import { DeadLetterCount, LIST_POLL_INTERVAL_MS, WaitingCount } from './services.tsx';
 
 const POLL_INTERVAL_MS = 5000;
 
 /** One service: what it published, what it failed to receive, its subscribers and its hosts. */
 export function ServiceDetail({ id, report }: { id: string; report: HealthReport | undefined }) {
   const loaded = useLoad(
-    async (signal) => await withInbox(await call('GET /services/:id', { params: { id }, signal }), signal),
+    async (signal) => await withInbox(await callApi('GET /services/:id', { params: { id }, signal }), signal),
     [id],
     POLL_INTERVAL_MS,
   );
@@ -36,7 +42,7 @@ export function ServiceDetail({ id, report }: { id: string; report: HealthReport
           <div class="sheets sided">
             <div>
               {service.inbox && <DeadLetters service={id} count={service.inbox.dead_letters} />}
-              <Published service={id} isPublisher={service.types.length > 0 || !service.subscription} />
+              <PublishedEvents service={id} isPublisher={service.types.length > 0 || !service.subscription} />
             </div>
             <div>
               {service.subscription && <Subscription {...service} />}
@@ -51,7 +57,7 @@ export function ServiceDetail({ id, report }: { id: string; report: HealthReport
   );
 }
 
-function Subscription(service: Service) {
+function Subscription(service: ServiceWithInbox) {
   const { subscription, inbox } = service;
   return (
     <Panel title="Subscription">
@@ -59,11 +65,11 @@ function Subscription(service: Service) {
         rows={{
           Receives: subscription?.events.join(', '),
           Webhook: getOrigin(subscription?.webhook),
-          Waiting: describeWaiting(service),
+          Waiting: describeBacklog(service),
           'In delivery': inbox && formatNumber(inbox.unacknowledged),
           Delivered: inbox?.last_success_at && formatAgo(inbox.last_success_at),
-          Paused: inbox?.paused_until && `until ${formatExact(inbox.paused_until)}`,
-          'Last error': describeError(service),
+          Paused: inbox?.paused_until && `until ${formatDateTime(inbox.paused_until)}`,
+          'Last error': describeInboxError(service),
         }}
       />
     </Panel>
@@ -75,15 +81,15 @@ function getOrigin(url: string | undefined): string | undefined {
   return url !== undefined && URL.canParse(url) ? new URL(url).origin : undefined;
 }
 
-function Subscribers({ id, types, etag }: Service) {
-  const listMatchingPatterns = ({ subscription }: Service) =>
+function Subscribers({ id, types, etag }: ServiceWithInbox) {
+  const listMatchingPatterns = ({ subscription }: ServiceWithInbox) =>
     subscription?.events.filter((pattern) =>
       types.some(({ type }) => matchesEvent(pattern, { service: id, type })),
     ) ?? [];
   const loaded = useLoad(
     (signal) => readServices(signal, (subscriber) => listMatchingPatterns(subscriber).length > 0),
     [etag],
-    LIST_EVERY_MS,
+    LIST_POLL_INTERVAL_MS,
   );
   return (
     <Panel title="Subscribers" count={loaded.data?.length}>
@@ -104,8 +110,8 @@ function Subscribers({ id, types, etag }: Service) {
                     <small class="below mono">{listMatchingPatterns(subscriber).join(', ')}</small>
                   </>
                 ),
-                Waiting,
-                'Dead letters': DeadCount,
+                Waiting: WaitingCount,
+                'Dead letters': DeadLetterCount,
               }}
             />
           )
@@ -115,7 +121,7 @@ function Subscribers({ id, types, etag }: Service) {
   );
 }
 
-function Types({ types }: Service) {
+function Types({ types }: ServiceWithInbox) {
   return (
     <Panel title="Event types" count={types.length}>
       <ul class="lines">

@@ -1,21 +1,27 @@
 import { useLoad } from '../../api/load.ts';
 import { formatNumber } from '../../lib/format.ts';
-import { Sheet } from '../../parts/sheet.tsx';
+import { TableCard } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
 import { linkToView } from '../system/views.ts';
-import { describeError, describeWaiting, listTypes, readServices, type Service } from './inboxes.ts';
+import {
+  describeBacklog,
+  describeInboxError,
+  formatEventTypes,
+  readServices,
+  type ServiceWithInbox,
+} from './inboxes.ts';
 
 /** The list needs one request for each subscriber. */
-export const LIST_EVERY_MS = 30_000;
+export const LIST_POLL_INTERVAL_MS = 30_000;
 
 /** The services that publish or receive events, and how far behind each one is. */
 export function Services() {
-  const services = useLoad(readServices, [], LIST_EVERY_MS);
+  const services = useLoad(readServices, [], LIST_POLL_INTERVAL_MS);
   return (
     <Await loaded={services} what="the services">
       {(rows) => (
         <div class="sheets single">
-          <Sheet
+          <TableCard
             title="Services"
             rows={rows}
             empty={
@@ -26,11 +32,11 @@ export function Services() {
             }
             columns={{
               Service: ({ id }) => <a href={linkToView('events', id)}>{id}</a>,
-              Publishes: (service) => <code>{listTypes(service)}</code>,
+              Publishes: (service) => <code>{formatEventTypes(service)}</code>,
               Receives: (service) => <code>{service.subscription?.events.join(', ')}</code>,
-              Waiting,
-              'Dead letters': DeadCount,
-              'Last error': describeError,
+              Waiting: WaitingCount,
+              'Dead letters': DeadLetterCount,
+              'Last error': describeInboxError,
             }}
           />
         </div>
@@ -39,12 +45,12 @@ export function Services() {
   );
 }
 
-export function Waiting(service: Service) {
-  const text = describeWaiting(service);
+export function WaitingCount(service: ServiceWithInbox) {
+  const text = describeBacklog(service);
   return service.inbox?.is_full ? <b class="urgent">{text}</b> : text;
 }
 
-export function DeadCount({ inbox, fault }: Service) {
+export function DeadLetterCount({ inbox, fault }: ServiceWithInbox) {
   if (inbox?.dead_letters) return <b class="urgent">{formatNumber(inbox.dead_letters)}</b>;
   return fault ? 'unknown' : inbox && 'none';
 }

@@ -1,11 +1,11 @@
 import type { HealthReport } from '@colonnade/contracts';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { Sheet } from '../../parts/sheet.tsx';
-import { State } from './state.tsx';
+import { TableCard } from '../../parts/sheet.tsx';
+import { StatusBadge } from './state.tsx';
 
 const RECORDS_CHECKED = '200';
 const BACKEND_LABELS: Record<string, string> = {
@@ -19,7 +19,7 @@ export function AuditBackends({ report: { readers, streams } }: { report: Health
   const deadCount = streams.find(({ name }) => name === 'AUDIT_DEAD')?.messages;
   return (
     <div class="sheets">
-      <Sheet
+      <TableCard
         title="Backlog"
         rows={readers.filter(({ stream }) => stream === 'AUDIT')}
         empty="Unknown, because NATS's streams cannot be read."
@@ -38,7 +38,7 @@ export function AuditBackends({ report: { readers, streams } }: { report: Health
           </p>
         )}
         <p class="faint">
-          {mayEverywhere('audit:read') ? (
+          {hasGlobalPermission('audit:read') ? (
             <a href={linkTo(['activity'])}>Search the audit log</a>
           ) : (
             'Your role does not cover the records themselves.'
@@ -52,9 +52,9 @@ export function AuditBackends({ report: { readers, streams } }: { report: Health
 
 /** A search checks every line that it reads. Checking the whole log takes too long for a request. */
 function HashChain() {
-  const canRead = mayEverywhere('audit:read');
+  const canRead = hasGlobalPermission('audit:read');
   const { data, error, isStale } = useLoad(
-    (signal) => (canRead ? call('GET /audit', { query: { limit: RECORDS_CHECKED }, signal }) : undefined),
+    (signal) => (canRead ? callApi('GET /audit', { query: { limit: RECORDS_CHECKED }, signal }) : undefined),
     [],
   );
   const [brokenCount, intactCount] = [data?.unverified ?? 0, data?.items.length ?? 0];
@@ -62,9 +62,9 @@ function HashChain() {
   return (
     <section class="sheet spaced" aria-label="Hash chain" aria-busy={isStale}>
       <h2>
-        Hash chain {brokenCount > 0 && <State tone="failing" text="Broken" />}
-        {isVerified && <State tone="working" text="Latest records verified" />}
-        {!isStale && brokenCount + intactCount === 0 && <State tone="unknown" />}
+        Hash chain {brokenCount > 0 && <StatusBadge tone="failing" text="Broken" />}
+        {isVerified && <StatusBadge tone="working" text="Latest records verified" />}
+        {!isStale && brokenCount + intactCount === 0 && <StatusBadge tone="unknown" />}
       </h2>
       {brokenCount > 0 && <p class="urgent">{formatCount(brokenCount, 'recent line')} failed the check.</p>}
       {isVerified && (

@@ -1,10 +1,10 @@
 import type { HealthReport, TlsReport } from '@colonnade/contracts';
-import { formatAgo, formatExact } from '../../lib/format.ts';
+import { formatAgo, formatDateTime } from '../../lib/format.ts';
 import { Details } from '../../parts/modal.tsx';
 import { Table } from '../../parts/sheet.tsx';
 import { findPart } from './parts.ts';
 import { describeNode, describeRotation } from './rotation-state.ts';
-import { State } from './state.tsx';
+import { StatusBadge } from './state.tsx';
 
 /** Each IngressTLS, with its Secrets and the progress of its nodes. */
 export function Certificates({ report }: { report: HealthReport }) {
@@ -37,19 +37,19 @@ function Rotation({ rotation, isDoubtful }: { rotation: TlsReport; isDoubtful: b
       <h2>
         {name}{' '}
         {isDoubtful ? (
-          <State tone="unknown" text={`Last known: ${text}`} />
+          <StatusBadge tone="unknown" text={`Last known: ${text}`} />
         ) : (
-          <State tone={tone} text={text} />
+          <StatusBadge tone={tone} text={text} />
         )}
       </h2>
       <Details
         rows={{
           Status: ready && [ready.reason, ready.message].filter(Boolean).join(': '),
           Source: `${source.namespace}/${source.name}`,
-          Expires: source.not_after && formatExact(source.not_after),
+          Expires: source.not_after && formatDateTime(source.not_after),
           Secrets: counts.join(', ') || 'none updated yet',
           Failures: failures.map(({ namespace, reason }) => `${namespace}: ${reason}`).join('; '),
-          'Old CAs': dropAt && `kept until at least ${formatExact(dropAt)}`,
+          'Old CAs': dropAt && `kept until at least ${formatDateTime(dropAt)}`,
         }}
       />
       {nodes.length > 0 && (
@@ -59,7 +59,7 @@ function Rotation({ rotation, isDoubtful }: { rotation: TlsReport; isDoubtful: b
           columns={{
             Node: (node) => node.name,
             Address: (node) => node.address,
-            Phase: (node) => <State {...describeNode(rotation, node)} />,
+            Phase: (node) => <StatusBadge {...describeNode(rotation, node)} />,
             Message: (node) => node.message,
             'Last finished': (node) => node.finished_at && formatAgo(node.finished_at),
           }}

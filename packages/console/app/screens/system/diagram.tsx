@@ -1,10 +1,10 @@
-import type { HealthReport, Part, PartName } from '@colonnade/contracts';
+import type { HealthPart, HealthReport, PartName } from '@colonnade/contracts';
 import { useMemo, useRef } from 'preact/hooks';
 import { formatAgo, formatCount, formatNumber } from '../../lib/format.ts';
 import { findPart, PARTS } from './parts.ts';
-import { listUnfinished } from './rotation-state.ts';
+import { listUnfinishedRotations } from './rotation-state.ts';
 import { PartState } from './state.tsx';
-import { addSample, growthOf } from './traffic.ts';
+import { addSample, computeCounterGrowth } from './traffic.ts';
 import { linkToView } from './views.ts';
 
 /** The `grid-area` on a wide screen, where the services stand on NATS, and on a narrow one, where they hang from it. */
@@ -56,7 +56,7 @@ export function Diagram({ report }: { report: HealthReport }) {
   }, [report]);
   const getWireClass = ({ ends, by }: Wire) => {
     if (ends.some((name) => ['absent', 'down'].includes(findPart(report, name).state))) return 'cut';
-    return by && growthOf(samples, by) ? 'moving' : '';
+    return by && computeCounterGrowth(samples, by) ? 'moving' : '';
   };
   return (
     <section class="diagram" aria-label="Diagram of the system">
@@ -70,7 +70,12 @@ export function Diagram({ report }: { report: HealthReport }) {
           />
         ))}
         {(Object.keys(GRID_AREAS) as PartName[]).map((name) => (
-          <Box key={name} part={findPart(report, name)} report={report} growth={growthOf(samples, name)} />
+          <Box
+            key={name}
+            part={findPart(report, name)}
+            report={report}
+            growth={computeCounterGrowth(samples, name)}
+          />
         ))}
       </div>
       <ul class="legend" aria-hidden="true">
@@ -88,7 +93,7 @@ export function Diagram({ report }: { report: HealthReport }) {
   );
 }
 
-function Box({ part, report, growth }: { part: Part; report: HealthReport; growth: number }) {
+function Box({ part, report, growth }: { part: HealthPart; report: HealthReport; growth: number }) {
   const { name, state, count } = part;
   const { title, role, view, unit, add } = PARTS[name];
   const processes = report.services.filter((service) => service.name === name).length;
@@ -115,13 +120,13 @@ function Box({ part, report, growth }: { part: Part; report: HealthReport; growt
 }
 
 /** Says what a part without a counter has done. */
-function describeWork({ name }: Part, { minions, rotations }: HealthReport): string | undefined {
+function describeWork({ name }: HealthPart, { minions, rotations }: HealthReport): string | undefined {
   if (name === 'masters' && minions)
     return minions.last_served_at
       ? `Last pillar ${formatAgo(minions.last_served_at)}`
       : 'No pillar served yet';
   if (name !== 'tls-rotator' || rotations === undefined) return undefined;
-  const unfinished = listUnfinished(rotations).length;
+  const unfinished = listUnfinishedRotations(rotations).length;
   return unfinished > 0
     ? `${formatCount(unfinished, 'rotation')} in progress`
     : formatCount(rotations.length, 'certificate');

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
-import { formatClock } from '../../lib/format.ts';
+import { formatTimeOfDay } from '../../lib/format.ts';
 import { Tabs } from '../../parts/tabs.tsx';
-import { linkToView, VIEWS, type ViewId } from './views.ts';
+import { linkToView, SYSTEM_VIEWS, type ViewId } from './views.ts';
 
 type FrameProps = {
   view: ViewId;
@@ -13,21 +13,27 @@ type FrameProps = {
 };
 
 /** The title and the tabs that the views of the System screen share. */
-export function SystemFrame({ view, title = VIEWS[view].title, item, checkedAt, children }: FrameProps) {
+export function SystemFrame({
+  view,
+  title = SYSTEM_VIEWS[view].title,
+  item,
+  checkedAt,
+  children,
+}: FrameProps) {
   return (
     <div class="page flowing">
       <div class="title">
         <h1>
           {item && (
             <small>
-              <a href={linkToView(view)}>{VIEWS[view].tab}</a> /{' '}
+              <a href={linkToView(view)}>{SYSTEM_VIEWS[view].tab}</a> /{' '}
             </small>
           )}
           {item ?? title}
         </h1>
-        {checkedAt && <p class="facts">checked at {formatClock(checkedAt)}</p>}
+        {checkedAt && <p class="facts">checked at {formatTimeOfDay(checkedAt)}</p>}
         <Tabs label="System views" current={view}>
-          {Object.entries(VIEWS).map(([id, { tab }]) => (
+          {Object.entries(SYSTEM_VIEWS).map(([id, { tab }]) => (
             <a
               key={id}
               class="chip"

@@ -1,14 +1,14 @@
-import { showName } from '@colonnade/value/json';
-import { type Answer, call } from '../../api/client.ts';
+import { formatName } from '@colonnade/value/json';
+import { type ApiResponse, callApi } from '../../api/client.ts';
 import { refresh, useAction, useLoad } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
-import { Sheet } from '../../parts/sheet.tsx';
+import { TableCard } from '../../parts/sheet.tsx';
 import { ActionError, Await } from '../../parts/states.tsx';
-import { announce } from '../../parts/toast.tsx';
-import { readEntries } from '../activity/entries.ts';
+import { showToast } from '../../parts/toast.tsx';
+import { readActivityEntries } from '../activity/entries.ts';
 import { EntryLine } from '../activity/entry-line.tsx';
 import { Card } from '../overview/card.tsx';
 
@@ -16,14 +16,14 @@ const POLL_INTERVAL_MS = 3000;
 
 /** @param all also rewrites the policies that have not changed */
 export async function startGeneration(all: boolean): Promise<void> {
-  await call('POST /generations', { body: { all } });
-  announce('A new generation will start shortly.');
+  await callApi('POST /generations', { body: { all } });
+  showToast('A new generation will start shortly.');
   refresh();
 }
 
 /** The running generation, the buttons that start one, the latest ones, and the installed hooks. */
 export function Generations() {
-  const progress = useLoad((signal) => call('GET /generations/current', { signal }), [], POLL_INTERVAL_MS);
+  const progress = useLoad((signal) => callApi('GET /generations/current', { signal }), [], POLL_INTERVAL_MS);
   return (
     <Await loaded={progress} what="the generations">
       {(current) => (
@@ -39,7 +39,7 @@ export function Generations() {
   );
 }
 
-function Controls({ running, is_due }: Answer<'GET /generations/current'>) {
+function Controls({ running, is_due }: ApiResponse<'GET /generations/current'>) {
   const action = useAction();
   const progressText = running?.minions
     ? `, ${formatNumber(running.done)} of ${formatCount(running.minions, 'minion')}`
@@ -54,7 +54,7 @@ function Controls({ running, is_due }: Answer<'GET /generations/current'>) {
             ? 'A generation is about to start.'
             : 'No generation is running.'}
       </p>
-      {mayEverywhere('pillar:write') ? (
+      {hasGlobalPermission('pillar:write') ? (
         <>
           <p class="faint">
             An update compiles every minion’s policies, and writes those that have changed. Regenerating
@@ -74,16 +74,16 @@ function Controls({ running, is_due }: Answer<'GET /generations/current'>) {
 }
 
 function Hooks() {
-  const folders = useLoad((signal) => call('GET /hooks', { signal }), []);
+  const folders = useLoad((signal) => callApi('GET /hooks', { signal }), []);
   return (
     <Await loaded={folders} what="the hooks">
       {({ items }) => (
-        <Sheet
+        <TableCard
           title="Hooks"
           rows={items.filter(({ hooks }) => hooks.length > 0)}
           columns={{
             Event: (folder) => folder.event,
-            Hooks: (folder) => folder.hooks.map(({ name }) => showName(name)).join(', '),
+            Hooks: (folder) => folder.hooks.map(({ name }) => formatName(name)).join(', '),
           }}
         />
       )}
@@ -93,7 +93,7 @@ function Hooks() {
 
 function LatestRuns({ last }: { last: string | null }) {
   const createLoader = (show: string) => async (signal: AbortSignal) =>
-    (await readEntries({ show }, undefined, signal)).items;
+    (await readActivityEntries({ show }, undefined, signal)).items;
   const lists = [
     {
       title: 'Latest generations',

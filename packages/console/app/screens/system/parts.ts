@@ -1,4 +1,4 @@
-import type { HealthReport, Part, PartName } from '@colonnade/contracts';
+import type { HealthPart, HealthReport, PartName } from '@colonnade/contracts';
 import type { ViewId } from './views.ts';
 
 type PartDescription = {
@@ -65,6 +65,6 @@ export const PARTS: Record<PartName, PartDescription> = {
 };
 
 /** During an upgrade, an older pillar-api reports no parts, so nothing is known about them. */
-export function findPart({ parts }: HealthReport, name: PartName): Part {
+export function findPart({ parts }: HealthReport, name: PartName): HealthPart {
   return parts?.find((part) => part.name === name) ?? { name, state: 'unknown', problems: [] };
 }

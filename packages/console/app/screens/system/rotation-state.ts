@@ -45,6 +45,6 @@ export function describeNode(
   return PHASES[phase] ?? { tone: 'unknown', text: phase };
 }
 
-export function listUnfinished(rotations: readonly TlsReport[] = []): TlsReport[] {
+export function listUnfinishedRotations(rotations: readonly TlsReport[] = []): TlsReport[] {
   return rotations.filter((rotation) => describeRotation(rotation).tone === 'busy');
 }

@@ -1,28 +1,28 @@
 // The views that consist of a few plain tables.
 import type { HealthReport } from '@colonnade/contracts';
-import { call } from '../../api/client.ts';
+import { callApi } from '../../api/client.ts';
 import { useLoad } from '../../api/load.ts';
 import { linkTo } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
-import { Sheet } from '../../parts/sheet.tsx';
+import { TableCard } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
-import { State } from './state.tsx';
+import { StatusBadge } from './state.tsx';
 
 type Props = { report: HealthReport };
 
 export function Masters({ report }: Props) {
-  const counts = useLoad((signal) => call('GET /counts', { signal }), []);
+  const counts = useLoad((signal) => callApi('GET /counts', { signal }), []);
   const { last_served_at: _, ...states } = report.minions ?? {};
   return (
     <Await loaded={counts} what="the masters">
       {({ masters }) => (
         <div class="sheets">
-          <Sheet
+          <TableCard
             title="Masters"
             rows={masters}
             columns={{ Master: (master) => master.id, Minions: (master) => formatNumber(master.minions) }}
           />
-          <Sheet
+          <TableCard
             title="Minions"
             rows={Object.entries<number>(states)}
             empty="Their states are unknown."
@@ -39,12 +39,12 @@ export function Masters({ report }: Props) {
 }
 
 export function Keys() {
-  const keys = useLoad((signal) => call('GET /keys', { signal }), []);
+  const keys = useLoad((signal) => callApi('GET /keys', { signal }), []);
   return (
     <Await loaded={keys} what="the keys">
       {({ items }) => (
         <div class="sheets">
-          <Sheet
+          <TableCard
             title="Encryption and signing keys"
             rows={items}
             columns={{
@@ -63,7 +63,7 @@ export function Keys() {
 export function Streams({ report: { streams, readers } }: Props) {
   return (
     <div class="sheets">
-      <Sheet
+      <TableCard
         title="Streams"
         rows={streams}
         empty="Unknown."
@@ -74,7 +74,7 @@ export function Streams({ report: { streams, readers } }: Props) {
             maxBytes > 0 ? `${Math.round((100 * bytes) / maxBytes)} %` : 'no limit',
         }}
       />
-      <Sheet
+      <TableCard
         title="Readers"
         rows={readers}
         empty="Unknown."
@@ -111,13 +111,17 @@ function Members({ report, kinds }: Props & { kinds: readonly string[] }) {
   const members = report.members?.filter(({ kind }) => kinds.includes(kind)) ?? [];
   if (members.length === 0) return null;
   return (
-    <Sheet
+    <TableCard
       title="Servers"
       rows={members}
       columns={{
         Server: (member) => `${member.kind} ${member.address}`,
         State: ({ fault }) =>
-          fault === null ? <State tone="working" /> : <State tone="failing" text={`It ${fault}`} />,
+          fault === null ? (
+            <StatusBadge tone="working" />
+          ) : (
+            <StatusBadge tone="failing" text={`It ${fault}`} />
+          ),
       }}
     />
   );

@@ -1,4 +1,4 @@
-import type { Part } from '@colonnade/contracts';
+import type { HealthPart } from '@colonnade/contracts';
 import { Icon, type IconName } from '../../parts/icon.tsx';
 import type { Tone } from './tone.ts';
 
@@ -14,7 +14,7 @@ const TONES: Record<Tone, { icon: IconName; text: string }> = {
 };
 
 /** A state as an icon and a word, so that it never depends on color. */
-export function State({ tone, text = TONES[tone].text }: { tone: Tone; text?: string }) {
+export function StatusBadge({ tone, text = TONES[tone].text }: { tone: Tone; text?: string }) {
   return (
     <span class={`condition is-${tone}`}>
       <Icon name={TONES[tone].icon} />
@@ -23,8 +23,11 @@ export function State({ tone, text = TONES[tone].text }: { tone: Tone; text?: st
   );
 }
 
-export function PartState({ name, state }: Pick<Part, 'name' | 'state'>) {
+export function PartState({ name, state }: Pick<HealthPart, 'name' | 'state'>) {
   return (
-    <State tone={state} text={name === 'tls-rotator' && state === 'absent' ? 'Not running' : undefined} />
+    <StatusBadge
+      tone={state}
+      text={name === 'tls-rotator' && state === 'absent' ? 'Not running' : undefined}
+    />
   );
 }

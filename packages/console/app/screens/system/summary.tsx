@@ -1,7 +1,7 @@
-import type { HealthReport, Part, PartName } from '@colonnade/contracts';
+import type { HealthPart, HealthReport, PartName } from '@colonnade/contracts';
 import { formatAgo, formatCount } from '../../lib/format.ts';
 import { Icon } from '../../parts/icon.tsx';
-import { listFindings, remedyIn } from '../health/findings.ts';
+import { buildViewRemedy, listFindings } from '../health/findings.ts';
 import { Problems, RemedyLink } from '../health/problems.tsx';
 import { findPart, PARTS } from './parts.ts';
 import { PartState } from './state.tsx';
@@ -37,12 +37,18 @@ export function EarlyWarnings({ report: { parts = [] } }: { report: HealthReport
           <h2>{PARTS[name].title} needs attention</h2>
           <p>{note}</p>
         </div>
-        <RemedyLink remedy={remedyIn(PARTS[name].view)} />
+        <RemedyLink remedy={buildViewRemedy(PARTS[name].view)} />
       </li>
     ));
 }
 
-function PartCard({ part: { name, state, note, count }, report }: { part: Part; report: HealthReport }) {
+function PartCard({
+  part: { name, state, note, count },
+  report,
+}: {
+  part: HealthPart;
+  report: HealthReport;
+}) {
   const { title, role, unit, add } = PARTS[name];
   const processes = report.services.filter((service) => service.name === name);
   return (

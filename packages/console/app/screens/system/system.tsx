@@ -1,6 +1,6 @@
 import type { HealthReport } from '@colonnade/contracts';
 import type { ComponentChildren } from 'preact';
-import { type Loaded, useLoad } from '../../api/load.ts';
+import { type LoadState, useLoad } from '../../api/load.ts';
 import { Await } from '../../parts/states.tsx';
 import { listFindings } from '../health/findings.ts';
 import { describeHealth, Health } from '../health/health.tsx';
@@ -17,7 +17,7 @@ import { TaskDetail } from './task.tsx';
 import { Tasks } from './tasks.tsx';
 import type { ViewId } from './views.ts';
 
-type SystemProps = { view: ViewId; item: string | undefined; health: Loaded<HealthReport> };
+type SystemProps = { view: ViewId; item: string | undefined; health: LoadState<HealthReport> };
 
 /** The System screen: the diagram, or one of the views that it leads to. `item` is a task or a service. */
 export function System({ view, item, health }: SystemProps) {

@@ -1,31 +1,31 @@
 import type { PillarView } from '@colonnade/contracts';
-import { showName } from '@colonnade/value/json';
-import { type Answer, call } from '../../api/client.ts';
-import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
+import { formatName } from '@colonnade/value/json';
+import { type ApiResponse, callApi } from '../../api/client.ts';
+import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
 import { linkTo } from '../../lib/address.ts';
-import { formatExact } from '../../lib/format.ts';
+import { formatDateTime } from '../../lib/format.ts';
 import { isWholeSecret } from '../../lib/values.ts';
 import { CopyButton } from '../../parts/copy.tsx';
 import { Details } from '../../parts/modal.tsx';
 import { Secret } from '../../parts/secret.tsx';
-import { Panel, Sheet } from '../../parts/sheet.tsx';
+import { Panel, TableCard } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
-import { WholeValue } from '../../parts/whole-value.tsx';
-import { Targets } from '../pillar/pillar.tsx';
+import { ValueView } from '../../parts/whole-value.tsx';
+import { ReferenceTargets } from '../pillar/pillar.tsx';
 import { SystemFrame } from './frame.tsx';
-import { EVERY_MS, TaskState } from './tasks.tsx';
+import { TASK_POLL_INTERVAL_MS, TaskState } from './tasks.tsx';
 
-type Task = Answer<'GET /tasks/:task_id'>;
+type Task = ApiResponse<'GET /tasks/:task_id'>;
 
 /** One task: the values that it gives, the minions that get them, and the pillarenv to ask for. */
 export function TaskDetail({ id }: { id: string }) {
   const loaded = useLoad(
-    (signal) => call('GET /tasks/:task_id', { params: { task_id: id }, signal }),
+    (signal) => callApi('GET /tasks/:task_id', { params: { task_id: id }, signal }),
     [id],
-    EVERY_MS,
+    TASK_POLL_INTERVAL_MS,
   );
   return (
-    <SystemFrame view="tasks" item={showName(loaded.data?.tpl_id ?? '…')}>
+    <SystemFrame view="tasks" item={formatName(loaded.data?.tpl_id ?? '…')}>
       <Await loaded={loaded} what="this task">
         {(task) => (
           <div class="sheets sided">
@@ -39,9 +39,9 @@ export function TaskDetail({ id }: { id: string }) {
                   rows={{
                     ID: task.id,
                     'Created by': task.created_by,
-                    Created: formatExact(task.created_at),
-                    Expires: task.expires_at ? formatExact(task.expires_at) : undefined,
-                    Ended: task.ended_at ? formatExact(task.ended_at) : undefined,
+                    Created: formatDateTime(task.created_at),
+                    Expires: task.expires_at ? formatDateTime(task.expires_at) : undefined,
+                    Ended: task.ended_at ? formatDateTime(task.ended_at) : undefined,
                   }}
                 />
               </Panel>
@@ -55,11 +55,11 @@ export function TaskDetail({ id }: { id: string }) {
 }
 
 function Pillars({ pillarenv, live }: Task) {
-  const body = { scopes: [pillarenv], limit: BigInt(PAGE_ROWS) };
+  const body = { scopes: [pillarenv], limit: BigInt(PAGE_SIZE) };
   const loaded = useLoad(
-    (signal) => readPages((cursor) => call('POST /pillars/search', { body: { ...body, cursor }, signal })),
+    (signal) => readPages((cursor) => callApi('POST /pillars/search', { body: { ...body, cursor }, signal })),
     [pillarenv],
-    EVERY_MS,
+    TASK_POLL_INTERVAL_MS,
   );
   return (
     <Panel title={live ? 'What it gives' : 'What it gave'}>
@@ -89,7 +89,7 @@ function TaskPillar({ pillar }: { pillar: PillarView }) {
     <div>
       <dt>
         <a class="mono" href={linkTo(['pillars', pid])}>
-          {showName(name)}
+          {formatName(name)}
         </a>{' '}
         {hidden && <small class="kind">hidden</small>}
       </dt>
@@ -97,11 +97,11 @@ function TaskPillar({ pillar }: { pillar: PillarView }) {
         {isWholeSecret(pillar) ? (
           <Secret pid={pid} place={pillar} />
         ) : (
-          <WholeValue
+          <ValueView
             holder={pillar}
             pid={pid}
             placeOf={() => pillar}
-            linkTarget={(target) => <Targets {...target} />}
+            linkTarget={(target) => <ReferenceTargets {...target} />}
           />
         )}
       </dd>
@@ -123,7 +123,7 @@ function Pillarenv({ text }: { text: string }) {
 
 function TaskTargets({ collections, minions }: Task) {
   return (
-    <Sheet
+    <TableCard
       title="For"
       rows={[
         ...collections.map((name) => ({ name, kind: 'collection', path: ['collections', name] })),
@@ -134,7 +134,7 @@ function TaskTargets({ collections, minions }: Task) {
         })),
       ]}
       columns={{
-        Name: (target) => <a href={linkTo(target.path)}>{showName(target.name)}</a>,
+        Name: (target) => <a href={linkTo(target.path)}>{formatName(target.name)}</a>,
         Kind: (target) => target.kind,
       }}
     />

@@ -1,18 +1,18 @@
-import { showName } from '@colonnade/value/json';
-import { call, type Item } from '../../api/client.ts';
-import { PAGE_ROWS, useLoad } from '../../api/load.ts';
-import { address } from '../../lib/address.ts';
+import { formatName } from '@colonnade/value/json';
+import { callApi, type ListItem } from '../../api/client.ts';
+import { PAGE_SIZE, useLoad } from '../../api/load.ts';
+import { route } from '../../lib/address.ts';
 import { formatCount } from '../../lib/format.ts';
 import { Chip, Time } from '../../parts/controls.tsx';
-import { Sheet } from '../../parts/sheet.tsx';
+import { TableCard } from '../../parts/sheet.tsx';
 import { Await } from '../../parts/states.tsx';
-import { State } from './state.tsx';
+import { StatusBadge } from './state.tsx';
 import type { Status } from './tone.ts';
 import { linkToView } from './views.ts';
 
-type Task = Item<'GET /tasks'>;
+type Task = ListItem<'GET /tasks'>;
 
-export const EVERY_MS = 15_000;
+export const TASK_POLL_INTERVAL_MS = 15_000;
 const STATES: Record<Task['state'], Status> = {
   created: { tone: 'idle', text: 'Created' },
   running: { tone: 'busy', text: 'Running' },
@@ -23,12 +23,12 @@ const STATES: Record<Task['state'], Status> = {
 
 export function Tasks() {
   const state = (Object.keys(STATES) as Task['state'][]).find(
-    (candidate) => candidate === address.value.query.show,
+    (candidate) => candidate === route.value.query.show,
   );
   const tasks = useLoad(
-    (signal) => call('GET /tasks', { query: { state, limit: PAGE_ROWS }, signal }),
+    (signal) => callApi('GET /tasks', { query: { state, limit: PAGE_SIZE }, signal }),
     [state],
-    EVERY_MS,
+    TASK_POLL_INTERVAL_MS,
   );
   const emptyMessage = (
     <>
@@ -49,20 +49,20 @@ export function Tasks() {
           <div class="sheets single">
             {next_cursor && (
               <p class="alarm">
-                Only the oldest {PAGE_ROWS} tasks are listed. Choose a state, or run{' '}
+                Only the oldest {PAGE_SIZE} tasks are listed. Choose a state, or run{' '}
                 <code>colonnade task list</code>.
               </p>
             )}
-            <Sheet
+            <TableCard
               title={formatCount(items.length, 'task')}
               rows={items.toReversed()}
               empty={state ? 'No task is in this state.' : emptyMessage}
               columns={{
-                Template: (task) => <a href={linkToView('tasks', task.id)}>{showName(task.tpl_id)}</a>,
+                Template: (task) => <a href={linkToView('tasks', task.id)}>{formatName(task.tpl_id)}</a>,
                 ID: (task) => <code>{task.id}</code>,
                 State: (task) => <TaskState {...task} />,
                 For: describeTargets,
-                'Created by': (task) => showName(task.created_by),
+                'Created by': (task) => formatName(task.created_by),
                 Created: (task) => <Time at={task.created_at} />,
                 Expires: ({ live, expires_at: expiresAt }) => live && expiresAt && <Time at={expiresAt} />,
               }}
@@ -76,10 +76,14 @@ export function Tasks() {
 
 /** A task that has expired keeps its last state, although its pillars are no longer served. */
 export function TaskState({ state, live, ended_at }: Task) {
-  return !live && ended_at === null ? <State tone="absent" text="Expired" /> : <State {...STATES[state]} />;
+  return !live && ended_at === null ? (
+    <StatusBadge tone="absent" text="Expired" />
+  ) : (
+    <StatusBadge {...STATES[state]} />
+  );
 }
 
 function describeTargets({ minions, collections }: Task): string {
-  const names = [...collections, ...minions.map(({ minion_id }) => minion_id)].map(showName);
+  const names = [...collections, ...minions.map(({ minion_id }) => minion_id)].map(formatName);
   return names.length > 3 ? `${names.slice(0, 2).join(', ')} and ${names.length - 2} more` : names.join(', ');
 }

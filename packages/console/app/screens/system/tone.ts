@@ -1,5 +1,5 @@
-import type { Part } from '@colonnade/contracts';
+import type { HealthPart } from '@colonnade/contracts';
 
 /** `busy` and `idle` are for work that is under way, or that has not begun. */
-export type Tone = Part['state'] | 'busy' | 'idle';
+export type Tone = HealthPart['state'] | 'busy' | 'idle';
 export type Status = { tone: Tone; text: string };

@@ -1,7 +1,7 @@
 import { linkTo } from '../../lib/address.ts';
 
 /** The views of the System screen. */
-export const VIEWS = {
+export const SYSTEM_VIEWS = {
   diagram: { title: 'System', tab: 'Diagram' },
   health: { title: 'Health', tab: 'Health' },
   tasks: { title: 'Tasks', tab: 'Tasks' },
@@ -14,10 +14,10 @@ export const VIEWS = {
   api: { title: 'The API and the store', tab: 'Store' },
   nats: { title: 'NATS', tab: 'NATS' },
 } as const;
-export type ViewId = keyof typeof VIEWS;
+export type ViewId = keyof typeof SYSTEM_VIEWS;
 
 export function isView(id: string): id is ViewId {
-  return Object.hasOwn(VIEWS, id);
+  return Object.hasOwn(SYSTEM_VIEWS, id);
 }
 
 /** @param item a task or a service */

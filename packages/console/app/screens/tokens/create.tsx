@@ -1,25 +1,31 @@
 import type { Role } from '@colonnade/contracts';
 import { ROLES } from '@colonnade/contracts/roles';
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useLayoutEffect, useState } from 'preact/hooks';
-import { type Answer, call, withReason } from '../../api/client.ts';
+import { type ApiResponse, callApi, withReason } from '../../api/client.ts';
 import { refresh, useLoad } from '../../api/load.ts';
 import { readCollections } from '../../api/rights.ts';
-import { DAY_MS, formatExact } from '../../lib/format.ts';
+import { DAY_MS, formatDateTime } from '../../lib/format.ts';
 import { focusOn } from '../../lib/keyboard.ts';
-import { listRoles } from '../../lib/roles.ts';
-import { Confirm } from '../../parts/confirm.tsx';
+import { formatRoles } from '../../lib/roles.ts';
+import { ConfirmForm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
 import { CopyButton } from '../../parts/copy.tsx';
-import { Checks, TextField } from '../../parts/labelled.tsx';
+import { CheckboxGroup, TextField } from '../../parts/labelled.tsx';
 import { Details, Modal, Notice } from '../../parts/modal.tsx';
-import { findScopeFault, NEW_SCOPE, readScope, type ScopeDraft, ScopedRoleFields } from './scoped-role.tsx';
+import {
+  findScopeProblem,
+  NEW_SCOPE,
+  type ScopeDraft,
+  ScopedRoleFields,
+  toScopedRole,
+} from './scoped-role.tsx';
 
 const TITLE = 'New token';
 /** The longest lifetime that pillar-api accepts. */
 const MAX_DAYS = 3660;
 
-type CreatedToken = Answer<'POST /tokens'>;
+type CreatedToken = ApiResponse<'POST /tokens'>;
 
 /** Creates an API token. The token itself is kept only in this dialog. */
 export function CreateToken({ onClose }: { onClose: () => void }) {
@@ -40,18 +46,18 @@ function Form({ onCreated, onClose }: { onCreated: (created: CreatedToken) => vo
   const [roles, setRoles] = useState<Role[]>([]);
   const [scopes, setScopes] = useState<ScopeDraft[]>([]);
   const [days, setDays] = useState('30');
-  const grantedRoles = { roles, scoped_roles: scopes.map(readScope) };
-  const hasRoles = roles.length + scopes.length > 0 && !scopes.some(findScopeFault);
+  const grantedRoles = { roles, scoped_roles: scopes.map(toScopedRole) };
+  const hasRoles = roles.length + scopes.length > 0 && !scopes.some(findScopeProblem);
   const isValidLifetime = /^(?:[1-9]\d*)?$/u.test(days.trim()) && Number(days) <= MAX_DAYS;
   const create = async (reason: string) => {
     const expires_in_s = days.trim() ? BigInt((Number(days) * DAY_MS) / 1000) : undefined;
     const body = { sub: sub.trim(), ...grantedRoles, expires_in_s };
-    onCreated(await call('POST /tokens', { body, headers: withReason(reason) }));
+    onCreated(await callApi('POST /tokens', { body, headers: withReason(reason) }));
     refresh();
   };
   const isReady = sub.trim() !== '' && hasRoles && isValidLifetime;
   return (
-    <Confirm title={TITLE} action="Create" onConfirm={isReady ? create : undefined} onCancel={onClose}>
+    <ConfirmForm title={TITLE} action="Create" onConfirm={isReady ? create : undefined} onCancel={onClose}>
       <div class="beside">
         <TextField
           label="User"
@@ -70,15 +76,15 @@ function Form({ onCreated, onClose }: { onCreated: (created: CreatedToken) => vo
           }
         />
       </div>
-      <Checks
+      <CheckboxGroup
         label="Roles for the whole estate"
         value={roles}
         options={ROLES.map((role) => [role, role])}
         onChange={setRoles}
       />
       <ScopedRoles scopes={scopes} onChange={setScopes} />
-      <p role="status">{hasRoles ? `Roles: ${listRoles(grantedRoles)}.` : 'A token needs a role.'}</p>
-    </Confirm>
+      <p role="status">{hasRoles ? `Roles: ${formatRoles(grantedRoles)}.` : 'A token needs a role.'}</p>
+    </ConfirmForm>
   );
 }
 
@@ -122,7 +128,7 @@ function CreatedTokenNotice({ created, onClose }: { created: CreatedToken; onClo
   const { token, sub, expires_at } = created;
   useLayoutEffect(() => focusOn('dialog .copy'), []);
   return (
-    <Notice title={`Token for ${showName(sub)}`} onClose={onClose}>
+    <Notice title={`Token for ${formatName(sub)}`} onClose={onClose}>
       <p>Copy it now. Colonnade stores only its hash and cannot show it again.</p>
       <div class="secret">
         <p class="big block mono" translate={false}>
@@ -131,7 +137,7 @@ function CreatedTokenNotice({ created, onClose }: { created: CreatedToken; onClo
         <CopyButton text={() => token} label="Copy the token" />
       </div>
       <Details
-        rows={{ Roles: listRoles(created), Expires: expires_at ? formatExact(expires_at) : 'never' }}
+        rows={{ Roles: formatRoles(created), Expires: expires_at ? formatDateTime(expires_at) : 'never' }}
       />
     </Notice>
   );

@@ -1,11 +1,11 @@
 import type { ScopedRole, TgtType } from '@colonnade/contracts';
-import { showName } from '@colonnade/value/json';
-import { TARGET_WORDS } from '../../lib/scopes.ts';
+import { formatName } from '@colonnade/value/json';
+import { TARGET_LABELS } from '../../lib/scopes.ts';
 import { Button } from '../../parts/controls.tsx';
-import { Checks, Choice, TextField } from '../../parts/labelled.tsx';
+import { CheckboxGroup, SelectField, TextField } from '../../parts/labelled.tsx';
 
 const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [role, role] as const);
-const TARGETS = Object.entries(TARGET_WORDS) as [TgtType, string][];
+const TARGETS = Object.entries(TARGET_LABELS) as [TgtType, string][];
 
 export type ScopeDraft = {
   role: ScopedRole['role'];
@@ -16,7 +16,7 @@ export type ScopeDraft = {
 
 export const NEW_SCOPE: ScopeDraft = { role: 'editor', collections: '', prefixes: '', targets: [] };
 
-export function readScope({ role, collections, prefixes, targets }: ScopeDraft): ScopedRole {
+export function toScopedRole({ role, collections, prefixes, targets }: ScopeDraft): ScopedRole {
   const lists = {
     tgt_types: targets,
     collections: splitList(collections),
@@ -26,8 +26,8 @@ export function readScope({ role, collections, prefixes, targets }: ScopeDraft):
 }
 
 /** Explains why a scoped role would be rejected or would cover nothing. */
-export function findScopeFault(draft: ScopeDraft): string | undefined {
-  const { tgt_types, collections, name_prefixes } = readScope(draft);
+export function findScopeProblem(draft: ScopeDraft): string | undefined {
+  const { tgt_types, collections, name_prefixes } = toScopedRole(draft);
   if (!tgt_types && !collections && !name_prefixes)
     return 'Limit this role to collections, names or targets.';
   if (collections && tgt_types && !tgt_types.includes('collection'))
@@ -55,7 +55,7 @@ export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
   return (
     <fieldset class="group scoped" aria-label="Role for part of the estate">
       <div class="beside">
-        <Choice
+        <SelectField
           label="Role"
           value={draft.role}
           options={ROLES}
@@ -67,7 +67,7 @@ export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
           onChange={(collections) => onChange({ ...draft, collections })}
           hint={
             unknownIds.length > 0
-              ? `No such collection yet: ${unknownIds.map(showName).join(', ')}`
+              ? `No such collection yet: ${unknownIds.map(formatName).join(', ')}`
               : 'For example: web, db'
           }
         />
@@ -78,7 +78,7 @@ export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
           hint="For example: app_, web_"
         />
       </div>
-      <Checks
+      <CheckboxGroup
         label="Only these targets"
         value={draft.targets}
         options={TARGETS}
@@ -89,7 +89,7 @@ export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
           Remove this role
         </Button>
         <span class="faint" role="status">
-          {findScopeFault(draft)}
+          {findScopeProblem(draft)}
         </span>
       </div>
     </fieldset>

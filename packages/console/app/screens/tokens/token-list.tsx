@@ -1,12 +1,12 @@
-import { showName } from '@colonnade/value/json';
+import { formatName } from '@colonnade/value/json';
 import { useMemo, useState } from 'preact/hooks';
-import { call } from '../../api/client.ts';
-import { PAGE_ROWS, readPages, useLoad } from '../../api/load.ts';
-import { mayEverywhere } from '../../api/rights.ts';
-import { address } from '../../lib/address.ts';
-import { DAY_MS, formatAgo, formatCount, formatWhen } from '../../lib/format.ts';
-import { listRoles } from '../../lib/roles.ts';
-import { Button, Filter } from '../../parts/controls.tsx';
+import { callApi } from '../../api/client.ts';
+import { PAGE_SIZE, readPages, useLoad } from '../../api/load.ts';
+import { hasGlobalPermission } from '../../api/rights.ts';
+import { route } from '../../lib/address.ts';
+import { DAY_MS, formatAgo, formatCount, formatShortTime } from '../../lib/format.ts';
+import { formatRoles } from '../../lib/roles.ts';
+import { Button, FilterInput } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
 import { Await } from '../../parts/states.tsx';
 import { CreateToken } from './create.tsx';
@@ -18,17 +18,17 @@ const EXPIRY_WARNING_MS = 14 * DAY_MS;
 export function TokenList() {
   const loaded = useLoad(async (signal) => {
     const tokens = await readPages((cursor) =>
-      call('GET /tokens', { query: { cursor, limit: PAGE_ROWS }, signal }),
+      callApi('GET /tokens', { query: { cursor, limit: PAGE_SIZE }, signal }),
     );
     return tokens.sort((a, b) => a.sub.localeCompare(b.sub) || a.created_at.localeCompare(b.created_at));
   }, []);
   const [chosen, setChosen] = useState<Token>();
   const [isCreating, setCreating] = useState(false);
-  const searchTerm = address.value.query.q?.trim().toLowerCase() ?? '';
+  const searchTerm = route.value.query.q?.trim().toLowerCase() ?? '';
   const rows = useMemo(
     () =>
       loaded.data?.filter((token) =>
-        `${token.id} ${token.sub} ${listRoles(token)}`.toLowerCase().includes(searchTerm),
+        `${token.id} ${token.sub} ${formatRoles(token)}`.toLowerCase().includes(searchTerm),
       ),
     [loaded.data, searchTerm],
   );
@@ -38,8 +38,10 @@ export function TokenList() {
         <h1>Tokens</h1>
         {loaded.data && <p class="facts">{formatCount(loaded.data.length, 'token')}</p>}
         <div class="tools spaced">
-          <Filter label="Filter by user or role" />
-          {mayEverywhere('token:write') && <Button onClick={() => setCreating(true)}>New token…</Button>}
+          <FilterInput label="Filter by user or role" />
+          {hasGlobalPermission('token:write') && (
+            <Button onClick={() => setCreating(true)}>New token…</Button>
+          )}
         </div>
       </div>
       <div class="table wide">
@@ -73,12 +75,12 @@ function TokenLine({ token }: { token: Token }) {
   return (
     <div class="machine token">
       <b>
-        {showName(sub)} {identity && <small class="kind">sign-in</small>}{' '}
+        {formatName(sub)} {identity && <small class="kind">sign-in</small>}{' '}
         {isInUse(token) && <small class="kind">in use here</small>}
       </b>
-      <span>{listRoles(token)}</span>
+      <span>{formatRoles(token)}</span>
       <span>
-        {formatWhen(created_at)} {made_by && `by ${showName(made_by.subject)}`}
+        {formatShortTime(created_at)} {made_by && `by ${formatName(made_by.subject)}`}
       </span>
       <span>{last_used_at ? formatAgo(last_used_at) : 'never used'}</span>
       <Expiry {...token} />
@@ -89,8 +91,8 @@ function TokenLine({ token }: { token: Token }) {
 function Expiry({ expires_at, identity }: Token) {
   if (expires_at === null) return <span>never expires</span>;
   const remainingMs = Date.parse(expires_at) - Date.now();
-  if (remainingMs <= 0) return <span class="was">expired {formatWhen(expires_at)}</span>;
+  if (remainingMs <= 0) return <span class="was">expired {formatShortTime(expires_at)}</span>;
   // Sign-ins are short-lived by design, so their expiry is not flagged.
   const isSoon = remainingMs < EXPIRY_WARNING_MS && identity === undefined;
-  return <span class={isSoon ? 'urgent' : undefined}>expires {formatWhen(expires_at)}</span>;
+  return <span class={isSoon ? 'urgent' : undefined}>expires {formatShortTime(expires_at)}</span>;
 }

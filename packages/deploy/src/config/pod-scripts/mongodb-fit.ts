@@ -1,5 +1,5 @@
 // Fits MongoDB to its pod and node, which `deploy files` cannot see.
-import { type Installation, imageOf } from '../../installation.ts';
+import { getImage, type Installation } from '../../installation.ts';
 
 /**
  * MongoDB sizes its cache to a memory limit. Without one, it would take half of the node's memory. In cgroup v1, a
@@ -18,8 +18,8 @@ fi
 `;
 
 /** The lines of `start` that come just before mongod, whose options are in `$@`. */
-export function fitScript(site: Installation): string {
-  const isVersion8 = /:8\b[^/]*$/u.test(String(imageOf(site, 'mongodb')));
+export function buildTuningScript(site: Installation): string {
+  const isVersion8 = /:8\b[^/]*$/u.test(String(getImage(site, 'mongodb')));
   // An installation from before `size` existed may need its large cache, and would stall with a smaller one.
   return `${isVersion8 ? KERNEL_WARNING_SCRIPT : ''}${site.description.size ? SIZE_CACHE_SCRIPT : ''}`;
 }

@@ -1,23 +1,23 @@
 import { BSON } from 'mongodb';
-import { type Installation, stateDir } from '../../installation.ts';
-import { configDir } from '../../parts.ts';
-import type { Files } from '../../text.ts';
-import { fitScript } from './mongodb-fit.ts';
+import { getStateDir, type Installation } from '../../installation.ts';
+import { getConfigDir } from '../../parts.ts';
+import type { FileMap } from '../../text.ts';
+import { buildTuningScript } from './mongodb-fit.ts';
 
-const DIR = configDir('mongodb');
+const DIR = getConfigDir('mongodb');
 const OP_MSG = 2013;
 
 /**
  * The scripts of a member. Its probe sends `hello` through openssl, because mongosh is far too slow to
  * start. There is no script for stopping, since a primary hands over by itself on SIGTERM.
  */
-export function mongodbScripts(site: Installation, host: string): Files {
-  const lastKeyFile = `${stateDir(site, 'mongodb')}/members-key.sha256`;
+export function buildMongodbScripts(site: Installation, host: string): FileMap {
+  const lastKeyFile = `${getStateDir(site, 'mongodb')}/members-key.sha256`;
   return {
     start: `# These keep the probe's connections out of the log. Older versions refuse the second one.
 set -- --setParameter suppressNoTLSPeerCertificateWarning=true
 mongod --version | grep -q '^db version v[4-6][.]' || set -- "$@" --setParameter enableDetailedConnectionHealthMetricLogLines=false
-${site.isCluster ? buildDnsWaitScript(host) : ''}${fitScript(site)}exec mongod --config ${DIR}/mongod.conf "$@"
+${site.isCluster ? buildDnsWaitScript(host) : ''}${buildTuningScript(site)}exec mongod --config ${DIR}/mongod.conf "$@"
 `,
     ready: `# In an image without openssl, only the startup probe's check of the port applies.
 command -v openssl >/dev/null || exit 0

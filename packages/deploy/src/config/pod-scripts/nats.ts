@@ -1,13 +1,14 @@
-import { type Installation, stopsByKill } from '../../installation.ts';
-import { configDir, type NatsPart } from '../../parts.ts';
-import type { Files } from '../../text.ts';
+import { type Installation, shouldStopWithSigkill } from '../../installation.ts';
+import { getConfigDir, type NatsPart } from '../../parts.ts';
+import type { FileMap } from '../../text.ts';
 
 /** The scripts with which a nats-server's pod starts and stops. */
-export function natsScripts(site: Installation, part: NatsPart): Files {
-  const dir = configDir(part);
+export function buildNatsScripts(site: Installation, part: NatsPart): FileMap {
+  const dir = getConfigDir(part);
   const server = `nats-server -c ${dir}/nats.conf`;
   // A container's first process can't be killed from inside, so the shell keeps that place.
-  if (stopsByKill(site, part)) return { start: `trap 'kill -KILL $!' TERM\n${server} &\nwait $!\n` };
+  if (shouldStopWithSigkill(site, part))
+    return { start: `trap 'kill -KILL $!' TERM\n${server} &\nwait $!\n` };
   if (!site.isCluster) return {};
   return {
     start: `exec ${server} --pid ${dir}/pid\n`,

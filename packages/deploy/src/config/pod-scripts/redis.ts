@@ -1,11 +1,11 @@
 // The scripts with which Redis and Sentinel pods start, report their state, and stop.
-import { hostsOf, type Installation } from '../../installation.ts';
-import { configDir } from '../../parts.ts';
+import { type Installation, listHosts } from '../../installation.ts';
+import { getConfigDir } from '../../parts.ts';
 import { HAS_CURRENT_SECRET, HAS_OWN_SECRET } from '../../runtimes/kubernetes/start.ts';
-import type { Files } from '../../text.ts';
-import { BRIDGE, redisStart } from '../redis.ts';
+import type { FileMap } from '../../text.ts';
+import { BRIDGE_NAME, buildRedisStartScript } from '../redis.ts';
 
-const DIR = configDir('redis');
+const DIR = getConfigDir('redis');
 /** The kubelet keeps this file current while the pod runs. Every Redis has the same users. */
 const MOUNTED_USERS = '/secret/0.users.acl';
 /** Long enough for the Sentinels to notice a dead primary and replace it. */
@@ -14,7 +14,7 @@ const FAILOVER_S = 15;
 const PASS_WITHOUT_CLI = 'command -v redis-cli >/dev/null || exit 0\n';
 
 /** The scripts of one Redis server, and the passwords that they use. */
-export function redisScripts(site: Installation, host: string): Files {
+export function buildRedisScripts(site: Installation, host: string): FileMap {
   const { secrets, isCluster } = site;
   const buildScript = (...steps: string[]): string => `. ${DIR}/functions\n${steps.join('')}`;
   const common = {
@@ -22,7 +22,7 @@ export function redisScripts(site: Installation, host: string): Files {
     functions: renderRedisFunctions(site, host) + (isCluster ? renderSentinelFunctions(site) : ''),
     start: buildScript(
       `echo $$ >${DIR}/pid\n`,
-      redisStart(site, host, isCluster ? buildRoleLookupScript(site) : ''),
+      buildRedisStartScript(site, host, isCluster ? buildRoleLookupScript(site) : ''),
     ),
     alive: buildScript(PASS_WITHOUT_CLI, 'redis PING\n'),
     ready: buildScript(
@@ -40,8 +40,8 @@ export function redisScripts(site: Installation, host: string): Files {
 }
 
 /** The scripts of one Sentinel, and the password that they use. */
-export function sentinelScripts(site: Installation): Files {
-  const dir = configDir('sentinel');
+export function buildSentinelScripts(site: Installation): FileMap {
+  const dir = getConfigDir('sentinel');
   const buildScript = (steps: string): string => `${PASS_WITHOUT_CLI}sentinel() {
   REDISCLI_AUTH=$(cat ${dir}/sentinel-password) timeout 5 ${buildCliCommand(site, 'sentinel')} --user colonnade-sentinel -h 127.0.0.1 "$@"
 }
@@ -50,14 +50,14 @@ ${steps}`;
     'sentinel-password': site.secrets.get('sentinel'),
     alive: buildScript('sentinel PING\n'),
     ready:
-      buildScript(`answer=$(printf 'SENTINEL %s ${BRIDGE}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
+      buildScript(`answer=$(printf 'SENTINEL %s ${BRIDGE_NAME}\\n' CKQUORUM MASTER | sentinel) || { echo 'this Sentinel does not answer'; exit 1; }
 echo "$answer" | grep -q '^OK ' || { echo 'this Sentinel has no quorum'; exit 1; }
 echo "$answer" | sed -n '/^flags$/ { n; p; }' | grep -qx master || { echo 'this Sentinel cannot reach the primary'; exit 1; }
 `),
     stop: buildScript(`# The primary may be stopping too, and a failover is lost if the Sentinel that leads it exits.
 sleep 3
 for _ in $(seq ${FAILOVER_S}); do
-  sentinel SENTINEL MASTER ${BRIDGE} | grep -q failover_in_progress || exit 0
+  sentinel SENTINEL MASTER ${BRIDGE_NAME} | grep -q failover_in_progress || exit 0
   sleep 1
 done
 `),
@@ -65,7 +65,7 @@ done
 }
 
 const buildCliCommand = ({ ports }: Installation, owner: 'redis' | 'sentinel', server = owner): string =>
-  `redis-cli --tls --cacert ${configDir(owner)}/ca.crt -p ${ports[server]}`;
+  `redis-cli --tls --cacert ${getConfigDir(owner)}/ca.crt -p ${ports[server]}`;
 
 const renderRedisFunctions = (site: Installation, host: string): string => `me=${host}
 fail() { echo "$1"; exit 1; }
@@ -76,7 +76,7 @@ redis() {
 
 const renderSentinelFunctions = (
   site: Installation,
-): string => `sentinels='${hostsOf(site, 'sentinel').join(' ')}'
+): string => `sentinels='${listHosts(site, 'sentinel').join(' ')}'
 now() { cut -d. -f1 /proc/uptime; }
 # Prints nothing if the Sentinel is down.
 sentinel() { timeout 2 ${buildCliCommand(site, 'redis', 'sentinel')} -h "$@" 2>/dev/null || true; }
@@ -84,7 +84,7 @@ sentinel() { timeout 2 ${buildCliCommand(site, 'redis', 'sentinel')} -h "$@" 2>/
 views() {
   {
     for one in $sentinels; do
-      printf 'SENTINEL %s ${BRIDGE}\\n' GET-MASTER-ADDR-BY-NAME MASTER | sentinel $one |
+      printf 'SENTINEL %s ${BRIDGE_NAME}\\n' GET-MASTER-ADDR-BY-NAME MASTER | sentinel $one |
         sed -n "1h; /^config-epoch/ { n; G; s/\\n/ /; s/\\$/ $one/p; }" &
     done
     wait
@@ -137,7 +137,7 @@ if [ $state = master ]; then
   [ "$(primary)" = $me ] || fail 'the Sentinels do not name this server as the primary'
 else
   finders=$(for one in $sentinels; do
-    sentinel $one SENTINEL REPLICAS ${BRIDGE} | sed -n '/^ip$/ { n; h; }; /^flags$/ { n; G; s/\\n/ /p; }' | grep -m1 -xF "slave $me" || true
+    sentinel $one SENTINEL REPLICAS ${BRIDGE_NAME} | sed -n '/^ip$/ { n; h; }; /^flags$/ { n; G; s/\\n/ /p; }' | grep -m1 -xF "slave $me" || true
   done | wc -l)
   [ $finders -ge 2 ] || fail 'the Sentinels have not found this replica yet'
 fi
@@ -153,7 +153,7 @@ while views | grep -qF " $me "; do
   [ $(now) -lt $limit ] || fail "this server stops while it is still the primary. The Sentinels' answer was: $answer"
   for one in $sentinels; do
     case $answer in OK | INPROG*) break ;; esac
-    answer=$(REDISCLI_AUTH=$(cat ${DIR}/sentinel-password); export REDISCLI_AUTH; sentinel $one --user colonnade-sentinel SENTINEL FAILOVER ${BRIDGE})
+    answer=$(REDISCLI_AUTH=$(cat ${DIR}/sentinel-password); export REDISCLI_AUTH; sentinel $one --user colonnade-sentinel SENTINEL FAILOVER ${BRIDGE_NAME})
   done
   sleep 0.1
 done

@@ -1,5 +1,5 @@
 // All pods of a service share their files, so that kubectl can add more. Each takes its role from its number.
-import { hostsOf, type Installation } from '../../installation.ts';
+import { type Installation, listHosts } from '../../installation.ts';
 import { SCRATCH_DIR, type Service } from '../../parts.ts';
 
 const READ_POD_NUMBER_SCRIPT = `number=\${POD_NAME##*-}\n`;
@@ -11,13 +11,13 @@ const ROLE_SCRIPT_BUILDERS: Partial<Record<Service, (site: Installation) => stri
 };
 
 /** The lines of `start` that follow the settings in a pod. They set `$number` for a service that has roles. */
-export function podRoleScript(site: Installation, service: Service): string {
+export function buildPodRoleScript(site: Installation, service: Service): string {
   const role = ROLE_SCRIPT_BUILDERS[service]?.(site);
   return `export COLONNADE_WAIT_FOR_SETUP=true\n${role === undefined ? '' : READ_POD_NUMBER_SCRIPT + role}`;
 }
 
 function buildAuditRoleScript(site: Installation): string {
-  const { length } = hostsOf(site, 'audit-sink');
+  const { length } = listHosts(site, 'audit-sink');
   const logs = length === 1 ? 'one audit log' : 'two audit logs';
   return `if [ "$number" -ge ${length} ]; then
   echo "$POD_NAME does not run, because this installation has ${logs}, and a log has only one writer. Remove it with: kubectl -n ${site.description.kubernetes} scale statefulset/audit-sink --replicas=${length}" >&2
@@ -41,6 +41,6 @@ function buildKeyFolderScript({ isCluster }: Installation): string {
  */
 function buildFailoverRoleScript(site: Installation): string {
   const role = 'export HOOKS_FAILOVER=first\n[ "$number" = 0 ] || HOOKS_FAILOVER=standby\n';
-  if (hostsOf(site, 'hook-runner').length > 1) return role;
+  if (listHosts(site, 'hook-runner').length > 1) return role;
   return `${role}[ "$number" != 0 ] || export HOOKS_FAILOVER_OPTIONAL=true\n`;
 }

@@ -1,53 +1,57 @@
-import { hasPackage } from '@colonnade/service-kit/programs';
-import { authority } from '../../certificates.ts';
-import { filesOf } from '../../config/files.ts';
-import { hostsOf, type Installation, workloadsOf } from '../../installation.ts';
+import { hasFullPackage } from '@colonnade/service-kit/programs';
+import { ensureCaCertificate } from '../../certificates.ts';
+import { buildInstanceFiles } from '../../config/files.ts';
+import { type Installation, listHosts, listWorkloads } from '../../installation.ts';
 import { PARTS, type Part } from '../../parts.ts';
-import { below, type Files, toYaml } from '../../text.ts';
-import { gatewayGroups } from './gateway.ts';
-import { restartDigestOf } from './lifecycle.ts';
-import { type Manifest, manifest } from './manifest.ts';
-import { prometheusRule } from './monitoring.ts';
-import { backupAccount, provisionJob, provisionManifests } from './provision.ts';
-import { reviewOf } from './review.ts';
-import { NEVER_PRUNE } from './root-key.ts';
-import { requireSameServers } from './same-servers.ts';
-import { operatorFiles, partSecret, secret } from './secrets.ts';
-import { tlsRotatorGroups } from './tls-rotator.ts';
-import { workloadManifests } from './workloads.ts';
+import { type FileMap, prefixPaths, toYaml } from '../../text.ts';
+import { buildGatewayGroups } from './gateway.ts';
+import { computeRestartDigest } from './lifecycle.ts';
+import { buildManifest, type KubernetesManifest } from './manifest.ts';
+import { buildPrometheusRule } from './monitoring.ts';
+import { buildBackupRbac, buildProvisionJob, buildProvisionManifests } from './provision.ts';
+import { renderReviewSummary } from './review.ts';
+import { NO_PRUNE_ANNOTATIONS } from './root-key.ts';
+import { requireSameServerLayout } from './same-servers.ts';
+import { buildOperatorSecretData, buildPartSecret, buildSecret } from './secrets.ts';
+import { buildTlsRotatorGroups } from './tls-rotator.ts';
+import { buildWorkloadManifests } from './workloads.ts';
 
 /** The subfolder that has no secrets. */
-export const GITOPS = 'gitops';
+export const GITOPS_DIR = 'gitops';
 
 /** All objects of an installation, in named groups. Creates missing secrets. */
-export function manifestsOf(site: Installation): [string, Manifest[]][] {
-  requireSameServers(site);
+export function buildManifestGroups(site: Installation): [string, KubernetesManifest[]][] {
+  requireSameServerLayout(site);
   const name = String(site.description.kubernetes);
-  const parts = PARTS.filter((part) => hostsOf(site, part).length > 0);
+  const parts = PARTS.filter((part) => listHosts(site, part).length > 0);
   const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-  const rotator = secret('tls-rotator-nats', {
+  const rotator = buildSecret('tls-rotator-nats', {
     'nkey-seed': site.secrets.nkey('tls-rotator').seed,
-    'ca.crt': authority(site.secrets),
+    'ca.crt': ensureCaCertificate(site.secrets),
   });
   return [
     [
       'namespace',
-      [manifest('v1', 'Namespace', name, { metadata: { name, labels, annotations: NEVER_PRUNE } })],
+      [
+        buildManifest('v1', 'Namespace', name, {
+          metadata: { name, labels, annotations: NO_PRUNE_ANNOTATIONS },
+        }),
+      ],
     ],
-    ...parts.map((part): [string, Manifest[]] => [part, buildPartManifests(site, part)]),
-    ...gatewayGroups(site),
-    ['backup', [secret('operator', operatorFiles(site)), ...backupAccount(site)]],
-    ['provision', [...provisionManifests(site), rotator]],
-    ...tlsRotatorGroups(site),
+    ...parts.map((part): [string, KubernetesManifest[]] => [part, buildPartManifests(site, part)]),
+    ...buildGatewayGroups(site),
+    ['backup', [buildSecret('operator', buildOperatorSecretData(site)), ...buildBackupRbac(site)]],
+    ['provision', [...buildProvisionManifests(site), rotator]],
+    ...buildTlsRotatorGroups(site),
   ];
 }
 
 /** Builds the files of a kustomization, and a copy to commit. Only `secrets.yaml` contains secrets. */
-export function kubernetesFiles(site: Installation, namespace: string): Files {
-  const groups = manifestsOf(site);
-  const isSecret = ({ kind }: Manifest) => kind === 'Secret';
-  const renderManifests = (manifests: Manifest[]) => manifests.map(toYaml).join('---\n');
-  const kustomize = (files: Files) => {
+export function buildKubernetesFiles(site: Installation, namespace: string): FileMap {
+  const groups = buildManifestGroups(site);
+  const isSecret = ({ kind }: KubernetesManifest) => kind === 'Secret';
+  const renderManifests = (manifests: KubernetesManifest[]) => manifests.map(toYaml).join('---\n');
+  const kustomize = (files: FileMap) => {
     const header = { apiVersion: 'kustomize.config.k8s.io/v1beta1', kind: 'Kustomization', namespace };
     return { ...files, 'kustomization.yaml': toYaml({ ...header, resources: Object.keys(files) }) };
   };
@@ -61,24 +65,27 @@ export function kubernetesFiles(site: Installation, namespace: string): Files {
   return {
     ...kustomize({
       ...others,
-      'operator.yaml': `${provision}---\n${toYaml(provisionJob(site))}`,
+      'operator.yaml': `${provision}---\n${toYaml(buildProvisionJob(site))}`,
       'secrets.yaml': renderManifests(groups.flatMap(([, manifests]) => manifests.filter(isSecret))),
     }),
-    ...below(GITOPS, { ...kustomize(publicFiles), 'review.txt': reviewOf(site) }),
+    ...prefixPaths(GITOPS_DIR, { ...kustomize(publicFiles), 'review.txt': renderReviewSummary(site) }),
     // This is a separate kustomization, because it needs Prometheus Operator's CRDs.
-    ...(hasPackage() &&
-      below(`${GITOPS}/monitoring`, kustomize({ 'alerts.yaml': toYaml(prometheusRule()) }))),
+    ...(hasFullPackage() &&
+      prefixPaths(`${GITOPS_DIR}/monitoring`, kustomize({ 'alerts.yaml': toYaml(buildPrometheusRule()) }))),
   };
 }
 
-function buildPartManifests(site: Installation, part: Part): Manifest[] {
+function buildPartManifests(site: Installation, part: Part): KubernetesManifest[] {
   const files = Object.fromEntries(
-    hostsOf(site, part).flatMap((host, pod) =>
-      Object.entries(filesOf(site, { part, host })).map(([name, text]) => [`${pod}.${name}`, text]),
+    listHosts(site, part).flatMap((host, pod) =>
+      Object.entries(buildInstanceFiles(site, { part, host })).map(([name, text]) => [
+        `${pod}.${name}`,
+        text,
+      ]),
     ),
   );
   return [
-    partSecret(site, part, files, restartDigestOf(part, files)),
-    ...workloadsOf(site, [part]).flatMap((name) => workloadManifests(site, name, files)),
+    buildPartSecret(site, part, files, computeRestartDigest(part, files)),
+    ...listWorkloads(site, [part]).flatMap((name) => buildWorkloadManifests(site, name, files)),
   ];
 }

@@ -1,57 +1,57 @@
 // The objects that let masters and services outside the cluster connect.
 import { isIPv4 } from 'node:net';
 import {
-  type Entrance,
-  entrancesOf,
+  buildGatewayFiles,
   GATEWAY,
   GATEWAY_DIR,
-  gatewayFiles,
-  podsBehind,
+  type GatewayEndpoint,
+  listBackendPods,
+  listGatewayEndpoints,
 } from '../../config/gateway.ts';
-import { type Installation, imageOf } from '../../installation.ts';
-import { digest } from '../../text.ts';
-import { httpProbe } from './lifecycle.ts';
-import { type Manifest, manifest } from './manifest.ts';
-import { podTemplate } from './pod-settings.ts';
-import { POD, securityContext, selectorOf, spreadOf } from './pods.ts';
-import { requestsOf } from './resources.ts';
-import { secret } from './secrets.ts';
+import { getImage, type Installation } from '../../installation.ts';
+import { computeDigest } from '../../text.ts';
+import { buildHttpProbe } from './lifecycle.ts';
+import { buildManifest, type KubernetesManifest } from './manifest.ts';
+import { buildPodTemplate } from './pod-settings.ts';
+import { buildSelector, buildSpreadConstraints, POD_DEFAULTS, securityContext } from './pods.ts';
+import { getResourceRequests } from './resources.ts';
+import { buildSecret } from './secrets.ts';
 
 /** How long a load balancer may take to notice that a node has gained or lost its gateway. */
 const LOAD_BALANCER_DELAY_S = 15;
 
 /** The gateway's group of objects, if colonnade.yaml has an address under `outside`. */
-export function gatewayGroups(site: Installation): [string, Manifest[]][] {
-  const endpoints = entrancesOf(site);
+export function buildGatewayGroups(site: Installation): [string, KubernetesManifest[]][] {
+  const endpoints = listGatewayEndpoints(site);
   if (endpoints.length === 0) return [];
-  const selector = selectorOf(GATEWAY);
-  const files = gatewayFiles(site);
+  const selector = buildSelector(GATEWAY);
+  const files = buildGatewayFiles(site);
   const { 'redis-password': password, ...data } = files;
-  const metadata = { labels: selector.matchLabels, annotations: { 'colonnade/files': digest(files) } };
-  const template = podTemplate(site, metadata, buildGatewayPod(site));
+  const metadata = { labels: selector.matchLabels, annotations: { 'colonnade/files': computeDigest(files) } };
+  const template = buildPodTemplate(site, metadata, buildGatewayPod(site));
   const ingress = endpoints.map(({ allow, part }) => ({
     from: allow.map((cidr) => ({ ipBlock: { cidr } })),
     ports: [{ port: site.ports[part] }],
   }));
   const manifests = [
-    secret(GATEWAY, password === undefined ? {} : { 'redis-password': password }),
-    manifest('v1', 'ConfigMap', GATEWAY, { data }),
+    buildSecret(GATEWAY, password === undefined ? {} : { 'redis-password': password }),
+    buildManifest('v1', 'ConfigMap', GATEWAY, { data }),
     ...endpoints.flatMap((endpoint) => [
       buildExternalService(site, endpoint),
       ...buildPodServices(site, endpoint),
     ]),
-    manifest('apps/v1', 'Deployment', GATEWAY, {
+    buildManifest('apps/v1', 'Deployment', GATEWAY, {
       spec: { replicas: site.isCluster ? 2 : 1, selector, minReadySeconds: LOAD_BALANCER_DELAY_S, template },
     }),
-    manifest('policy/v1', 'PodDisruptionBudget', GATEWAY, { spec: { maxUnavailable: 1, selector } }),
-    manifest('networking.k8s.io/v1', 'NetworkPolicy', GATEWAY, {
+    buildManifest('policy/v1', 'PodDisruptionBudget', GATEWAY, { spec: { maxUnavailable: 1, selector } }),
+    buildManifest('networking.k8s.io/v1', 'NetworkPolicy', GATEWAY, {
       spec: { podSelector: selector, policyTypes: ['Ingress'], ingress },
     }),
   ];
   return [[GATEWAY, manifests]];
 }
 
-function buildExternalService({ ports }: Installation, endpoint: Entrance): Manifest {
+function buildExternalService({ ports }: Installation, endpoint: GatewayEndpoint): KubernetesManifest {
   const { type, address, port, allow, annotations, part } = endpoint;
   const name = `${endpoint.name}-outside`;
   // Some load balancers refuse a Service that asks for its address both in a field and in an annotation.
@@ -65,22 +65,22 @@ function buildExternalService({ ports }: Installation, endpoint: Entrance): Mani
     NodePort: { type },
     ExternalIP: { externalIPs: [address] },
   };
-  return manifest('v1', 'Service', name, {
+  return buildManifest('v1', 'Service', name, {
     metadata: { name, ...(annotations && { annotations }) },
     spec: {
       ...specByType[type],
       // Otherwise a node replaces the client's address with its own, and the allowed ranges mean nothing.
       externalTrafficPolicy: 'Local',
-      selector: selectorOf(GATEWAY).matchLabels,
+      selector: buildSelector(GATEWAY).matchLabels,
       ports: [{ port, targetPort: ports[part], ...(type === 'NodePort' && { nodePort: port }) }],
     },
   });
 }
 
 /** A name server may return a pod's previous address for half a minute, but a Service follows the pod at once. */
-function buildPodServices(site: Installation, endpoint: Entrance): Manifest[] {
-  return podsBehind(site, endpoint).map((pod) =>
-    manifest('v1', 'Service', pod, {
+function buildPodServices(site: Installation, endpoint: GatewayEndpoint): KubernetesManifest[] {
+  return listBackendPods(site, endpoint).map((pod) =>
+    buildManifest('v1', 'Service', pod, {
       spec: {
         selector: { 'statefulset.kubernetes.io/pod-name': pod },
         // The gateway checks Redis itself, and a primary must stay reachable while it hands over.
@@ -92,10 +92,10 @@ function buildPodServices(site: Installation, endpoint: Entrance): Manifest[] {
 }
 
 function buildGatewayPod(site: Installation) {
-  const buildProbe = (path: string) => httpProbe(path, site.ports.proxy);
+  const buildProbe = (path: string) => buildHttpProbe(path, site.ports.proxy);
   const container = {
     name: GATEWAY,
-    image: imageOf(site, 'proxy'),
+    image: getImage(site, 'proxy'),
     command: ['/bin/sh', '-e', `${GATEWAY_DIR}/start`],
     // Only a new pod must find the primary, or a failover would take every gateway out of its Service. The delay is
     // there because HAProxy counts a server as up until its first check.
@@ -108,14 +108,14 @@ function buildGatewayPod(site: Installation) {
     readinessProbe: buildProbe('/'),
     livenessProbe: { ...buildProbe('/'), failureThreshold: 6 },
     lifecycle: { preStop: { exec: { command: ['sleep', String(LOAD_BALANCER_DELAY_S)] } } },
-    resources: { requests: requestsOf(site, 'proxy') },
+    resources: { requests: getResourceRequests(site, 'proxy') },
     securityContext,
     volumeMounts: [{ name: 'files', mountPath: GATEWAY_DIR, readOnly: true }],
   };
   const sources = [{ configMap: { name: GATEWAY } }, { secret: { name: GATEWAY } }];
   return {
-    ...POD,
-    topologySpreadConstraints: spreadOf(GATEWAY),
+    ...POD_DEFAULTS,
+    topologySpreadConstraints: buildSpreadConstraints(GATEWAY),
     containers: [container],
     volumes: [{ name: 'files', projected: { defaultMode: 0o440, sources } }],
   };

@@ -1,7 +1,7 @@
 // When a pod counts as ready, when it restarts, and how it stops. The scripts are in config/pod-scripts.
 import type { Installation } from '../../installation.ts';
-import { configDir, DEFAULT_PORTS, isNats, isService, type Part } from '../../parts.ts';
-import { digest, type Files } from '../../text.ts';
+import { DEFAULT_PORTS, getConfigDir, isNats, isService, type Part } from '../../parts.ts';
+import { computeDigest, type FileMap } from '../../text.ts';
 
 /**
  * Name servers usually keep a pod's previous address this long. Some clients can't reach the new pod until then, so the
@@ -9,13 +9,16 @@ import { digest, type Files } from '../../text.ts';
  */
 const DNS_TTL_S = 30;
 
-export const httpProbe = (path: string, port: number) => ({ httpGet: { path, port }, timeoutSeconds: 5 });
+export const buildHttpProbe = (path: string, port: number) => ({
+  httpGet: { path, port },
+  timeoutSeconds: 5,
+});
 const buildExecAction = (part: Part, script: string) => ({
-  exec: { command: ['/bin/sh', '-e', `${configDir(part)}/${script}`] },
+  exec: { command: ['/bin/sh', '-e', `${getConfigDir(part)}/${script}`] },
 });
 
 /** The probes and hooks of a part's container. */
-export function lifecycleOf(site: Installation, part: Part): object {
+export function buildLifecycle(site: Installation, part: Part): object {
   const { alive, ready } = buildProbes(part);
   const preStop = buildPreStopHook(site, part);
   return {
@@ -31,21 +34,22 @@ export function lifecycleOf(site: Installation, part: Part): object {
 }
 
 /** Changes whenever a part's pods must restart. Redis loads its users while it runs. */
-export function restartDigestOf(part: Part, files: Files): string {
+export function computeRestartDigest(part: Part, files: FileMap): string {
   const isLoadedLive = (name: string) => part === 'redis' && name.endsWith('.users.acl');
   // Every pod of a service reads the first set. The others are for pods from 0.5.0 that restart during an upgrade.
   const isRead = (name: string) => !isService(part) || name.startsWith('0.');
   const startupFiles = Object.entries(files).filter(([name]) => isRead(name) && !isLoadedLive(name));
-  return digest(Object.fromEntries(startupFiles));
+  return computeDigest(Object.fromEntries(startupFiles));
 }
 
 /** Only MongoDB gets a bare TCP probe, because the other servers would log each one as a TLS error. */
 function buildProbes(part: Part): { alive: object; ready: object } {
   const port = DEFAULT_PORTS[part];
-  if (isService(part)) return { alive: httpProbe('/healthz', port), ready: httpProbe('/readyz', port) };
+  if (isService(part))
+    return { alive: buildHttpProbe('/healthz', port), ready: buildHttpProbe('/readyz', port) };
   if (isNats(part)) {
     const monitor = DEFAULT_PORTS[`${part}Monitor`];
-    return { alive: httpProbe('/', monitor), ready: httpProbe('/healthz', monitor) };
+    return { alive: buildHttpProbe('/', monitor), ready: buildHttpProbe('/healthz', monitor) };
   }
   const probe = (script: string) => ({ ...buildExecAction(part, script), timeoutSeconds: 10 });
   return { alive: part === 'mongodb' ? { tcpSocket: { port } } : probe('alive'), ready: probe('ready') };

@@ -1,6 +1,11 @@
-export type Manifest = { apiVersion: string; kind: string; metadata: { name: string } };
+export type KubernetesManifest = { apiVersion: string; kind: string; metadata: { name: string } };
 
-export const manifest = (apiVersion: string, kind: string, name: string, body: object): Manifest => ({
+export const buildManifest = (
+  apiVersion: string,
+  kind: string,
+  name: string,
+  body: object,
+): KubernetesManifest => ({
   apiVersion,
   kind,
   metadata: { name },

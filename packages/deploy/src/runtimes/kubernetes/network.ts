@@ -1,8 +1,8 @@
-import { entrancesOf, GATEWAY } from '../../config/gateway.ts';
-import { type Installation, workloadsOf } from '../../installation.ts';
-import { DEFAULT_PORTS, isNats, type Part, partOf, SERVICES, type Workload } from '../../parts.ts';
-import { type Manifest, manifest } from './manifest.ts';
-import { NAME_LABEL, selectorOf } from './pods.ts';
+import { GATEWAY, listGatewayEndpoints } from '../../config/gateway.ts';
+import { type Installation, listWorkloads } from '../../installation.ts';
+import { DEFAULT_PORTS, isNats, type Part, SERVICES, toPart, type Workload } from '../../parts.ts';
+import { buildManifest, type KubernetesManifest } from './manifest.ts';
+import { buildSelector, NAME_LABEL } from './pods.ts';
 
 /** The pods that connect to each server. */
 const CLIENTS: Partial<Record<Part, readonly string[]>> = {
@@ -19,16 +19,16 @@ function listIngestPorts({ description: { settings } }: Installation, part: Part
 }
 
 /** Ports need names if a Service has more than one. */
-export function servicePorts(site: Installation, part: Part): object[] {
+export function buildServicePorts(site: Installation, part: Part): object[] {
   const ingest = listIngestPorts(site, part).map((port) => ({ name: 'ingest', port }));
   return [{ ...(ingest.length > 0 && { name: 'http' }), port: DEFAULT_PORTS[part] }, ...ingest];
 }
 
 /** Ingress controllers, Prometheus and Salt masters come from namespaces with the label `colonnade/client=true`. */
-export function networkPolicy(site: Installation, name: Workload): Manifest {
-  const part = partOf(name);
-  const values = ['operator', ...workloadsOf(site, CLIENTS[part] ?? [])];
-  if (entrancesOf(site).some((endpoint) => endpoint.part === part)) values.push(GATEWAY);
+export function buildNetworkPolicy(site: Installation, name: Workload): KubernetesManifest {
+  const part = toPart(name);
+  const values = ['operator', ...listWorkloads(site, CLIENTS[part] ?? [])];
+  if (listGatewayEndpoints(site).some((endpoint) => endpoint.part === part)) values.push(GATEWAY);
   const internalPeers = { podSelector: { matchExpressions: [{ key: NAME_LABEL, operator: 'In', values }] } };
   const externalPeers = { namespaceSelector: { matchLabels: { 'colonnade/client': 'true' } } };
   const clients = {
@@ -36,14 +36,14 @@ export function networkPolicy(site: Installation, name: Workload): Manifest {
     ports: [{ port: DEFAULT_PORTS[part] }],
   };
   const routes = isNats(part) && {
-    from: [{ podSelector: selectorOf(part) }],
+    from: [{ podSelector: buildSelector(part) }],
     ports: [{ port: DEFAULT_PORTS[`${part}Routes`] }],
   };
   // A kube-apiserver is not in any namespace, so the port is open to all. Callers authenticate to audit-sink with a
   // certificate or token.
   const ingest = listIngestPorts(site, part).map((port) => ({ ports: [{ port }] }));
   const ingress = [clients, ...(routes ? [routes] : []), ...ingest];
-  return manifest('networking.k8s.io/v1', 'NetworkPolicy', name, {
-    spec: { podSelector: selectorOf(name), policyTypes: ['Ingress'], ingress },
+  return buildManifest('networking.k8s.io/v1', 'NetworkPolicy', name, {
+    spec: { podSelector: buildSelector(name), policyTypes: ['Ingress'], ingress },
   });
 }

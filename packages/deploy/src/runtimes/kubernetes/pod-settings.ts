@@ -22,7 +22,7 @@ export const parseQuantity = (text: string): number =>
  * Builds a pod, or a template for pods, with the operator's settings. Colonnade's own labels and annotations win.
  * @throws ColonnadeError `misconfigured` if a limit is below a container's request
  */
-export function podTemplate<Spec extends PodSpec>(
+export function buildPodTemplate<Spec extends PodSpec>(
   { description }: Installation,
   metadata: Metadata,
   spec: Spec,

@@ -1,33 +1,39 @@
 import { readdirSync } from 'node:fs';
-import { bundleOf } from '@colonnade/service-kit/programs';
-import { LAST_BACKUP, LAST_PROVEN } from '../../backup/manifest.ts';
+import { getBundlePath } from '@colonnade/service-kit/programs';
+import { LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE } from '../../backup/manifest.ts';
 import { DOCTOR_KEY } from '../../config/sign-in.ts';
-import { hostsOf, type Installation, imageOf, isRetiring, isStateless } from '../../installation.ts';
 import {
-  configDir,
+  getImage,
+  type Installation,
+  isBootstrapTokenRetired,
+  isStateless,
+  listHosts,
+} from '../../installation.ts';
+import {
   DEFAULT_PORTS,
-  EVENTS,
+  EVENTS_WORKLOAD,
+  getConfigDir,
   isService,
   type Part,
-  partOf,
   SCRATCH_DIR,
   STATE_ROOT,
+  toPart,
   type Workload,
 } from '../../parts.ts';
-import { quote } from '../../text.ts';
-import { lifecycleOf } from './lifecycle.ts';
-import { requestsOf } from './resources.ts';
-import { secretNameOf } from './root-key.ts';
-import { FILES_DIGEST, FORMER_CA, startScript } from './start.ts';
-import { awaitAnswerProgram, PROVISION, PROVISION_PORT } from './upgrade-order.ts';
+import { shellQuote } from '../../text.ts';
+import { buildLifecycle } from './lifecycle.ts';
+import { getResourceRequests } from './resources.ts';
+import { getSecretName } from './root-key.ts';
+import { buildStartScript, FILES_DIGEST_ENV, LEGACY_CA_VOLUME } from './start.ts';
+import { buildProvisionerWaitProgram, PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
 /** Paths inside the command and backup pods. */
-export const IN_POD = bundleOf('in-pod');
-export const SITE_FILE = '/site/colonnade.yaml';
-export const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
-export const BEAT_FILE = `${SCRATCH_DIR}/beat`;
+export const IN_POD_PROGRAM = getBundlePath('in-pod');
+export const POD_CONFIG_FILE = '/site/colonnade.yaml';
+export const SERVICE_ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
+export const HEARTBEAT_FILE = `${SCRATCH_DIR}/beat`;
 
 type Volume = { name: string; mountPath: string; [source: string]: unknown };
 
@@ -60,11 +66,11 @@ const UNWRAP_TOKEN = {
 };
 
 /** Whether a part has its own service account, which the root key's protector can then authorize. */
-export const hasOwnAccount = ({ description }: Installation, part: Part): boolean =>
+export const hasServiceAccount = ({ description }: Installation, part: Part): boolean =>
   part === 'crypto-kms' && description.root_key !== undefined;
 
 const USER_ID = 10001;
-export const POD = {
+export const POD_DEFAULTS = {
   automountServiceAccountToken: false,
   enableServiceLinks: false,
   securityContext: {
@@ -91,39 +97,39 @@ const FAST_DNS_OPTIONS = [
 ];
 
 /** Selects the pods of a part or a job. */
-export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
+export const buildSelector = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
 
 /** Spreads a workload's pods over the nodes, as far as possible. */
-export const spreadOf = (name: string): object[] => [
+export const buildSpreadConstraints = (name: string): object[] => [
   {
     maxSkew: 1,
     topologyKey: 'kubernetes.io/hostname',
     whenUnsatisfiable: 'ScheduleAnyway',
-    labelSelector: selectorOf(name),
+    labelSelector: buildSelector(name),
   },
 ];
 
 /** Builds a part's pod. Its Secret stores the files of pod N as `N.FILE`. */
-export function partPod(site: Installation, workload: Workload) {
-  const part = partOf(workload);
-  const dir = configDir(part);
+export function buildPartPod(site: Installation, workload: Workload) {
+  const part = toPart(workload);
+  const dir = getConfigDir(part);
   const extras = [
-    ...(isStateless(part) ? [] : [FORMER_CA]),
-    ...(hasOwnAccount(site, part) ? [UNWRAP_TOKEN] : []),
+    ...(isStateless(part) ? [] : [LEGACY_CA_VOLUME]),
+    ...(hasServiceAccount(site, part) ? [UNWRAP_TOKEN] : []),
   ];
   const container = {
     name: part,
-    image: imageOf(site, part),
-    command: ['/bin/sh', '-ec', startScript(site, part)],
+    image: getImage(site, part),
+    command: ['/bin/sh', '-ec', buildStartScript(site, part)],
     env: [
       { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
-      ...(workload === EVENTS ? [{ name: 'API_ROLE', value: 'events' }] : []),
+      ...(workload === EVENTS_WORKLOAD ? [{ name: 'API_ROLE', value: 'events' }] : []),
       ...(part === 'mongodb' ? [MEMORY_REQUEST] : []),
-      FILES_DIGEST,
+      FILES_DIGEST_ENV,
     ],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
-    ...lifecycleOf(site, part),
-    resources: { requests: requestsOf(site, part) },
+    ...buildLifecycle(site, part),
+    resources: { requests: getResourceRequests(site, part) },
     securityContext,
     // This shows in `kubectl describe` why an extra pod doesn't run.
     ...(part === 'audit-sink' && { terminationMessagePolicy: 'FallbackToLogsOnError' }),
@@ -137,8 +143,8 @@ export function partPod(site: Installation, workload: Workload) {
   };
   const inMemory = ['config', 'tmp', ...(isStateless(part) ? ['state'] : [])];
   return {
-    ...POD,
-    ...(hasOwnAccount(site, part) && { serviceAccountName: part }),
+    ...POD_DEFAULTS,
+    ...(hasServiceAccount(site, part) && { serviceAccountName: part }),
     terminationGracePeriodSeconds: 45,
     // This lets the pause container reap processes that hooks leave behind.
     shareProcessNamespace: part === 'hook-runner',
@@ -146,11 +152,11 @@ export function partPod(site: Installation, workload: Workload) {
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: FAST_DNS_OPTIONS } }),
     // A lone member never joins its replica set if name servers still have its previous address when it starts.
     ...(part === 'mongodb' &&
-      !site.isCluster && { hostAliases: [{ ip: '127.0.0.1', hostnames: hostsOf(site, part) }] }),
-    topologySpreadConstraints: spreadOf(workload),
+      !site.isCluster && { hostAliases: [{ ip: '127.0.0.1', hostnames: listHosts(site, part) }] }),
+    topologySpreadConstraints: buildSpreadConstraints(workload),
     containers: [container],
     volumes: [
-      { name: 'secret', secret: { secretName: secretNameOf(site, part), defaultMode: 0o440 } },
+      { name: 'secret', secret: { secretName: getSecretName(site, part), defaultMode: 0o440 } },
       ...inMemory.map((name) => ({ name, emptyDir: { medium: 'Memory' } })),
       ...extras.map(({ volume }) => volume),
     ],
@@ -158,31 +164,35 @@ export function partPod(site: Installation, workload: Workload) {
 }
 
 /** A pod that runs `colonnade` with colonnade.yaml and its secrets. */
-export function commandPod(site: Installation, args: readonly string[]) {
-  return buildToolPod(site, [bundleOf('colonnade'), ...args, '--file', SITE_FILE], [buildSiteVolume(site)]);
+export function buildCommandPod(site: Installation, args: readonly string[]) {
+  return buildToolPod(
+    site,
+    [getBundlePath('colonnade'), ...args, '--file', POD_CONFIG_FILE],
+    [buildSiteVolume(site)],
+  );
 }
 
-const PROVISION_ONCE = `node ${bundleOf('colonnade')} deploy provision --file ${SITE_FILE}`;
+const PROVISION_ONCE = `node ${getBundlePath('colonnade')} deploy provision --file ${POD_CONFIG_FILE}`;
 
 /** The Job's pod lets the provisioning pod go first, so that they don't both set up new servers. */
-export function provisionJobPod(site: Installation) {
+export function buildProvisionJobPod(site: Installation) {
   const pod = buildToolPod(site, [], [buildSiteVolume(site)]);
-  const wait = quote(awaitAnswerProgram(`http://${PROVISION}:${PROVISION_PORT}`));
+  const wait = shellQuote(buildProvisionerWaitProgram(`http://${PROVISIONER_NAME}:${PROVISION_PORT}`));
   const command = ['/bin/sh', '-ec', `ulimit -c 0; node -e ${wait}; exec ${PROVISION_ONCE}`];
   return { ...pod, containers: pod.containers.map((container) => ({ ...container, command })) };
 }
 
 /** Images up to 0.5.0 lack the provisioning program, so they provision once and then let every pod start. */
 const PROVISION_SCRIPT = `ulimit -c 0; trap 'exit 143' TERM
-if node ${IN_POD} can-provision 2>/dev/null; then exec node ${IN_POD} provision; fi
+if node ${IN_POD_PROGRAM} can-provision 2>/dev/null; then exec node ${IN_POD_PROGRAM} provision; fi
 echo 'This image cannot order upgrades. It provisions once the Secret "operator" matches its manifest.' >&2
 until grep -qsxF "$FILES_DIGEST" /site/secrets/digest; do sleep 5; done
 ${PROVISION_ONCE} & wait $!
 node -e 'require("http").createServer((_, response) => response.end()).listen(${PROVISION_PORT})' & wait $!`;
 
 /** The pod that provisions the servers, and then tells the services' pods when they may upgrade. */
-export function provisionPod(site: Installation) {
-  const pod = buildToolPod(site, [], [buildSiteVolume(site)], [FILES_DIGEST]);
+export function buildProvisionPod(site: Installation) {
+  const pod = buildToolPod(site, [], [buildSiteVolume(site)], [FILES_DIGEST_ENV]);
   const command = ['/bin/sh', '-ec', PROVISION_SCRIPT];
   const readinessProbe = { tcpSocket: { port: PROVISION_PORT }, periodSeconds: 2 };
   return {
@@ -196,27 +206,35 @@ export function provisionPod(site: Installation) {
  * The backup pod that connects to the servers.
  * @param scales the workloads to restart if the CLI dies, each as `KIND/NAME=REPLICAS`
  */
-export function serversPod(site: Installation, scales: readonly string[]) {
-  const env = [{ name: 'NODE_EXTRA_CA_CERTS', value: `${ACCOUNT_DIR}/ca.crt` }];
-  const pod = buildToolPod(site, [IN_POD, 'guard', ...scales], [buildSiteVolume(site), SCRATCH_VOLUME], env);
+export function buildServerBackupPod(site: Installation, scales: readonly string[]) {
+  const env = [{ name: 'NODE_EXTRA_CA_CERTS', value: `${SERVICE_ACCOUNT_DIR}/ca.crt` }];
+  const pod = buildToolPod(
+    site,
+    [IN_POD_PROGRAM, 'guard', ...scales],
+    [buildSiteVolume(site), SCRATCH_VOLUME],
+    env,
+  );
   return { ...pod, ...BACKUP_POD_DEFAULTS, serviceAccountName: 'backup', automountServiceAccountToken: true };
 }
 
 /** The backup pod that mounts the volume of a stopped part. */
-export function volumePod(site: Installation, claimName: string) {
+export function buildVolumeBackupPod(site: Installation, claimName: string) {
   const state = { name: 'state', mountPath: STATE_ROOT, persistentVolumeClaim: { claimName } };
-  return { ...buildToolPod(site, [IN_POD, 'guard'], [state, SCRATCH_VOLUME]), ...BACKUP_POD_DEFAULTS };
+  return {
+    ...buildToolPod(site, [IN_POD_PROGRAM, 'guard'], [state, SCRATCH_VOLUME]),
+    ...BACKUP_POD_DEFAULTS,
+  };
 }
 
 /** The secrets that command pods get, which never include the root key or a CA's key. */
-export function operatorSecrets(site: Installation): string[] {
+export function listOperatorSecrets(site: Installation): string[] {
   const { description, secrets } = site;
   // Skip any certificates that belong to another installation whose backup was restored here.
   const isInUse = (name: string) =>
     name.endsWith('ca.crt') || name.endsWith(`.${description.kubernetes}.svc.crt`);
   return [
     ...OPERATOR_SECRETS,
-    isRetiring(site) ? DOCTOR_KEY : 'admin-token',
+    isBootstrapTokenRetired(site) ? DOCTOR_KEY : 'admin-token',
     ...(description.exchange ? ['exchange-key'] : []),
     ...readdirSync(secrets.path('')).filter(isInUse),
   ];
@@ -224,7 +242,7 @@ export function operatorSecrets(site: Installation): string[] {
 
 function buildSiteVolume(site: Installation): Volume {
   const items = [
-    ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN, 'digest'].map((key) => ({
+    ...[...listOperatorSecrets(site), LAST_BACKUP_FILE, LAST_PROVEN_BACKUP_FILE, 'digest'].map((key) => ({
       key,
       path: `secrets/${key}`,
     })),
@@ -247,10 +265,10 @@ function buildToolPod(
     image: site.description.image,
     command: ['/bin/sh', '-ec', 'ulimit -c 0; exec node "$@"', 'sh', ...args],
     env,
-    resources: { requests: requestsOf(site, 'tool') },
+    resources: { requests: getResourceRequests(site, 'tool') },
     securityContext,
     volumeMounts: volumes.map(({ name, mountPath }) => ({ name, mountPath })),
   };
   const sources = volumes.map(({ mountPath: _, ...source }) => source);
-  return { ...POD, restartPolicy: 'Never', containers: [container], volumes: sources };
+  return { ...POD_DEFAULTS, restartPolicy: 'Never', containers: [container], volumes: sources };
 }

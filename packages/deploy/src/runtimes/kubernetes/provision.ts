@@ -1,25 +1,25 @@
-import { PAUSED } from '../../backup/manifest.ts';
-import { type Installation, workloadsOf } from '../../installation.ts';
-import { type Manifest, manifest } from './manifest.ts';
-import { type PodSpec, podTemplate } from './pod-settings.ts';
-import { commandPod, provisionJobPod, provisionPod, selectorOf } from './pods.ts';
-import { operatorFiles } from './secrets.ts';
-import { PROVISION, PROVISION_PORT } from './upgrade-order.ts';
-import { workloadOf } from './workloads.ts';
+import { PAUSED_SERVICES } from '../../backup/manifest.ts';
+import { type Installation, listWorkloads } from '../../installation.ts';
+import { buildManifest, type KubernetesManifest } from './manifest.ts';
+import { buildPodTemplate, type PodSpec } from './pod-settings.ts';
+import { buildCommandPod, buildProvisionJobPod, buildProvisionPod, buildSelector } from './pods.ts';
+import { buildOperatorSecretData } from './secrets.ts';
+import { PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
+import { getWorkloadRef } from './workloads.ts';
 
 /** The account of the `backup` pod, which can only scale the services that a backup pauses. */
-export function backupAccount(site: Installation): Manifest[] {
+export function buildBackupRbac(site: Installation): KubernetesManifest[] {
   const [apiGroup, name] = ['rbac.authorization.k8s.io', 'backup'];
-  const rules = workloadsOf(site, PAUSED).map((part) => ({
+  const rules = listWorkloads(site, PAUSED_SERVICES).map((part) => ({
     apiGroups: ['apps'],
-    resources: [workloadOf(part).replace(part, 'scale')],
+    resources: [getWorkloadRef(part).replace(part, 'scale')],
     resourceNames: [part],
     verbs: ['patch'],
   }));
   return [
-    manifest('v1', 'ServiceAccount', name, {}),
-    manifest(`${apiGroup}/v1`, 'Role', name, { rules }),
-    manifest(`${apiGroup}/v1`, 'RoleBinding', name, {
+    buildManifest('v1', 'ServiceAccount', name, {}),
+    buildManifest(`${apiGroup}/v1`, 'Role', name, { rules }),
+    buildManifest(`${apiGroup}/v1`, 'RoleBinding', name, {
       roleRef: { apiGroup, kind: 'Role', name },
       subjects: [{ kind: 'ServiceAccount', name }],
     }),
@@ -27,30 +27,33 @@ export function backupAccount(site: Installation): Manifest[] {
 }
 
 const buildJobTemplate = (site: Installation, pod: PodSpec) =>
-  podTemplate(site, { labels: selectorOf('operator').matchLabels }, pod);
+  buildPodTemplate(site, { labels: buildSelector('operator').matchLabels }, pod);
 
 /** Unlike a Job, a Deployment accepts a new image, never expires, and runs again for an earlier configuration. */
-export function provisionManifests(site: Installation): Manifest[] {
-  const labels = { ...selectorOf('operator').matchLabels, 'app.kubernetes.io/component': PROVISION };
-  const annotations = { 'colonnade/files': operatorFiles(site).digest };
+export function buildProvisionManifests(site: Installation): KubernetesManifest[] {
+  const labels = {
+    ...buildSelector('operator').matchLabels,
+    'app.kubernetes.io/component': PROVISIONER_NAME,
+  };
+  const annotations = { 'colonnade/files': buildOperatorSecretData(site).digest };
   const [selector, ports] = [{ matchLabels: labels }, [{ port: PROVISION_PORT }]];
   return [
-    manifest('apps/v1', 'Deployment', PROVISION, {
-      spec: { selector, template: podTemplate(site, { labels, annotations }, provisionPod(site)) },
+    buildManifest('apps/v1', 'Deployment', PROVISIONER_NAME, {
+      spec: { selector, template: buildPodTemplate(site, { labels, annotations }, buildProvisionPod(site)) },
     }),
-    manifest('v1', 'Service', PROVISION, { spec: { selector: labels, ports } }),
-    manifest('networking.k8s.io/v1', 'NetworkPolicy', PROVISION, {
+    buildManifest('v1', 'Service', PROVISIONER_NAME, { spec: { selector: labels, ports } }),
+    buildManifest('networking.k8s.io/v1', 'NetworkPolicy', PROVISIONER_NAME, {
       spec: {
         podSelector: selector,
         policyTypes: ['Ingress'],
         ingress: [{ from: [{ podSelector: {} }], ports }],
       },
     }),
-    manifest('batch/v1', 'CronJob', 'doctor', {
+    buildManifest('batch/v1', 'CronJob', 'doctor', {
       spec: {
         schedule: '@daily',
         jobTemplate: {
-          spec: { backoffLimit: 0, template: buildJobTemplate(site, commandPod(site, ['doctor'])) },
+          spec: { backoffLimit: 0, template: buildJobTemplate(site, buildCommandPod(site, ['doctor'])) },
         },
       },
     }),
@@ -58,7 +61,7 @@ export function provisionManifests(site: Installation): Manifest[] {
 }
 
 /** Scripts wait for this Job. Jobs are immutable, so each version of the configuration gets its own. */
-export const provisionJob = (site: Installation): Manifest =>
-  manifest('batch/v1', 'Job', `provision-${operatorFiles(site).digest}`, {
-    spec: { ttlSecondsAfterFinished: 86_400, template: buildJobTemplate(site, provisionJobPod(site)) },
+export const buildProvisionJob = (site: Installation): KubernetesManifest =>
+  buildManifest('batch/v1', 'Job', `provision-${buildOperatorSecretData(site).digest}`, {
+    spec: { ttlSecondsAfterFinished: 86_400, template: buildJobTemplate(site, buildProvisionJobPod(site)) },
   });

@@ -5,15 +5,15 @@ import { VERSION } from '@colonnade/service-kit/version';
 import { provision } from '../../apply.ts';
 import { openInstallation } from '../../installation.ts';
 import { listRunningProcesses } from '../../servers/nats.ts';
-import { messageOf } from '../../text.ts';
-import { SITE_FILE } from './pods.ts';
-import { createTurnServer, PROVISION_PORT } from './upgrade-order.ts';
+import { getErrorMessage } from '../../text.ts';
+import { POD_CONFIG_FILE } from './pods.ts';
+import { createUpgradeOrderServer, PROVISION_PORT } from './upgrade-order.ts';
 
 const POLL_INTERVAL_MS = 5000;
 
 /** The kubelet gives each version of a Secret its own folder, so resolving the link avoids a mix of two versions. */
 const openSite = () =>
-  openInstallation(realpathSync(SITE_FILE), {
+  openInstallation(realpathSync(POD_CONFIG_FILE), {
     version: VERSION,
     signal: new AbortController().signal,
     say: console.error,
@@ -24,9 +24,9 @@ const openSite = () =>
  * Provisions whenever the Secret comes to match this pod's manifest. That can happen more than once, because the pod
  * outlives a change that failed halfway and was taken back. The pod is ready once it listens.
  */
-export async function keepProvisioned(): Promise<never> {
+export async function runProvisioner(): Promise<never> {
   process.once('SIGTERM', () => process.exit());
-  const server = createTurnServer(VERSION, () => listRunningProcesses(openSite()));
+  const server = createUpgradeOrderServer(VERSION, () => listRunningProcesses(openSite()));
   let isDone = false;
   const reconcile = async () => {
     const site = openSite();
@@ -42,7 +42,7 @@ export async function keepProvisioned(): Promise<never> {
   for (let lastStatus = ''; ; await sleep(POLL_INTERVAL_MS)) {
     const status = await reconcile().catch((error: unknown) => {
       isDone = false;
-      return messageOf(error);
+      return getErrorMessage(error);
     });
     if (status !== lastStatus) console.error(status);
     lastStatus = status;

@@ -1,5 +1,5 @@
 // The CPU, memory and disk space that each pod asks for.
-import { natsSpaceMib } from '../../config/nats.ts';
+import { computeNatsCapacityMib } from '../../config/nats.ts';
 import type { Installation } from '../../installation.ts';
 import type { Part } from '../../parts.ts';
 
@@ -28,7 +28,7 @@ const SMALL_MILLICORES: Partial<Record<Consumer, number>> = {
   proxy: 25,
 };
 
-export function requestsOf({ isCluster }: Installation, consumer: Consumer): Requests {
+export function getResourceRequests({ isCluster }: Installation, consumer: Consumer): Requests {
   if (!isCluster)
     return { cpu: `${SMALL_MILLICORES[consumer] ?? 50}m`, memory: `${SMALL_MIB[consumer] ?? 128}Mi` };
   const cpu = consumer === 'pillar-api' || consumer === 'pillar-merger' ? '500m' : '100m';
@@ -40,8 +40,10 @@ export function requestsOf({ isCluster }: Installation, consumer: Consumer): Req
  * A StatefulSet's claim size is immutable, so Kubernetes rejects a change that would make the streams outgrow the
  * volume.
  */
-export function volumeGibOf(site: Installation, part: Part): number {
+export function getVolumeSizeGib(site: Installation, part: Part): number {
   if (part === 'nats')
-    return site.description.streams.volume_gib ?? Math.max(20, Math.ceil(natsSpaceMib(site) / 1024));
+    return (
+      site.description.streams.volume_gib ?? Math.max(20, Math.ceil(computeNatsCapacityMib(site) / 1024))
+    );
   return ['redis', 'sentinel', 'crypto-kms'].includes(part) ? 1 : 20;
 }

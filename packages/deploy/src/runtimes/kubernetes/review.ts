@@ -1,8 +1,8 @@
 // Settings reach the pods inside Secrets, so reviewers get a summary that is safe to commit.
 import { createHmac } from 'node:crypto';
 import path from 'node:path';
-import { HOOKS, readTexts } from '../../config/own-files.ts';
-import { mastersIn } from '../../config/redis.ts';
+import { HOOKS_DIR_NAME, readTextFiles } from '../../config/own-files.ts';
+import { listMasterIds } from '../../config/redis.ts';
 import type { Installation } from '../../installation.ts';
 import { SERVICES } from '../../parts.ts';
 import { toYaml } from '../../text.ts';
@@ -15,7 +15,7 @@ const HARMLESS_NAME =
 /** A hook's own variable can have such a name too, so the value must be a number, addresses, a word or a path. */
 const HARMLESS_VALUE = /^(?:\d{1,12}|\d{1,3}\.[\d./, ]+|[a-z-]{1,16}|\/[a-z\d/._-]+)$/u;
 
-export function reviewOf({ description, secrets, dir }: Installation): string {
+export function renderReviewSummary({ description, secrets, dir }: Installation): string {
   // The digest is keyed, because a PIN could be guessed from a plain one.
   const redact = (text: string) =>
     `hidden ${createHmac('sha256', secrets.nkey('operator').seed).update(text).digest('hex').slice(0, 12)}`;
@@ -30,8 +30,8 @@ export function reviewOf({ description, secrets, dir }: Installation): string {
     service,
     Object.fromEntries(Object.entries(variables).map(redactSetting)),
   ]);
-  const files = [HOOKS, ...SERVICES.map((service) => `files/${service}`)].flatMap((folder) =>
-    readTexts(path.join(dir, folder)).map(({ name, text, mode }) => [
+  const files = [HOOKS_DIR_NAME, ...SERVICES.map((service) => `files/${service}`)].flatMap((folder) =>
+    readTextFiles(path.join(dir, folder)).map(({ name, text, mode }) => [
       `${folder}/${name}`,
       redact(mode + text),
     ]),
@@ -46,7 +46,7 @@ export function reviewOf({ description, secrets, dir }: Installation): string {
     },
     settings: Object.fromEntries(settings),
     files: Object.fromEntries(files),
-    masters: mastersIn(secrets),
+    masters: listMasterIds(secrets),
   };
   return HEADER + toYaml(summary);
 }

@@ -2,7 +2,7 @@
 // another MongoDB has no estate. `deploy files` never asks the cluster, so `secrets` records each namespace's choice.
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../../installation.ts';
-import { requireOutsidePasswords } from '../../servers/outside-mongodb.ts';
+import { requireExternalMongodbPasswords } from '../../servers/outside-mongodb.ts';
 
 const getLayoutFileName = ({ description }: Installation): string => `.servers-${description.kubernetes}`;
 
@@ -10,11 +10,11 @@ const describeServerLayout = ({ description: { size = 'standard', mongodb } }: I
   mongodb === undefined ? size : `${size} with an outside MongoDB`;
 
 /** Replaces the record, which is only safe for a namespace without volumes. */
-export const recordServers = (site: Installation): void =>
+export const recordServerLayout = (site: Installation): void =>
   site.secrets.put(getLayoutFileName(site), describeServerLayout(site));
 
 /** @throws ColonnadeError `misconfigured` if `size` has changed, or `mongodb` was added or removed */
-export function requireSameServers(site: Installation): void {
+export function requireSameServerLayout(site: Installation): void {
   const { secrets, description } = site;
   const [layoutFile, desired] = [getLayoutFileName(site), describeServerLayout(site)];
   // Releases up to 0.5.0 had one size, and kept no record.
@@ -25,6 +25,6 @@ export function requireSameServers(site: Installation): void {
       'misconfigured',
       `nothing was written: the installation in ${description.kubernetes} is "${current}", and its data would not survive a change to "${desired}". Undo the change to "size" or "mongodb", make a backup, and restore it into a new namespace with the change. If ${description.kubernetes} has no volumes yet, write "${desired}" into ${secrets.path(layoutFile)} instead`,
     );
-  requireOutsidePasswords(site);
-  if (!secrets.has(layoutFile)) recordServers(site);
+  requireExternalMongodbPasswords(site);
+  if (!secrets.has(layoutFile)) recordServerLayout(site);
 }

@@ -1,8 +1,8 @@
 // The shell script that prepares a part's pod and then runs its `start` file.
-import { type Installation, isStateless, stateDir } from '../../installation.ts';
-import { configDir, isService, type Part, STATE_ROOT } from '../../parts.ts';
-import { quote } from '../../text.ts';
-import { awaitTurnProgram, PROVISION, PROVISION_PORT } from './upgrade-order.ts';
+import { getStateDir, type Installation, isStateless } from '../../installation.ts';
+import { getConfigDir, isService, type Part, STATE_ROOT } from '../../parts.ts';
+import { shellQuote } from '../../text.ts';
+import { buildUpgradeWaitProgram, PROVISION_PORT, PROVISIONER_NAME } from './upgrade-order.ts';
 
 export const OWNER_FILE = `${STATE_ROOT}/.owner`;
 
@@ -13,7 +13,7 @@ export const HAS_OWN_SECRET = `grep -qxFf /secret/owner ${OWNER_FILE}`;
 export const HAS_CURRENT_SECRET = 'grep -qsxF "$FILES_DIGEST" /secret/digest';
 
 /** Volumes from 0.5.0 have no owner file. That release's Secret is never overwritten, so its CA identifies them. */
-export const FORMER_CA = {
+export const LEGACY_CA_VOLUME = {
   mount: { name: 'former', mountPath: '/former', readOnly: true },
   volume: {
     name: 'former',
@@ -22,7 +22,7 @@ export const FORMER_CA = {
 };
 
 /** Gives a pod the digest of the files that its manifest was written for. */
-export const FILES_DIGEST = {
+export const FILES_DIGEST_ENV = {
   name: 'FILES_DIGEST',
   valueFrom: { fieldRef: { fieldPath: "metadata.annotations['colonnade/files']" } },
 };
@@ -42,14 +42,14 @@ fi`;
  * The script copies the files, because a mounted Secret is group-readable and the services reject that. It disables
  * core dumps, because they would hold decrypted secrets and a pod has no field for that limit.
  */
-export function startScript(site: Installation, part: Part): string {
-  const [dir, state] = [configDir(part), stateDir(site, part)];
-  const upgradeWaitProgram = awaitTurnProgram(`http://${PROVISION}:${PROVISION_PORT}`, part);
+export function buildStartScript(site: Installation, part: Part): string {
+  const [dir, state] = [getConfigDir(part), getStateDir(site, part)];
+  const upgradeWaitProgram = buildUpgradeWaitProgram(`http://${PROVISIONER_NAME}:${PROVISION_PORT}`, part);
   return [
     // Process 1 ignores signals that it has no handler for.
     "umask 077; ulimit -c 0; trap 'exit 143' TERM",
     `pod=${isService(part) ? '0' : `\${POD_NAME##*-}`}`,
-    ...(isService(part) ? [`node -e ${quote(upgradeWaitProgram)} & wait $!`] : []),
+    ...(isService(part) ? [`node -e ${shellQuote(upgradeWaitProgram)} & wait $!`] : []),
     ...(isStateless(part) ? [] : [buildSecretWaitScript(state)]),
     RESTART_ON_MATCH,
     `for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done`,

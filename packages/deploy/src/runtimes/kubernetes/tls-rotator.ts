@@ -1,20 +1,20 @@
 // Adapts the manifests in infra/kubernetes/tls-rotator to an installation.
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
+import { PACKAGE_ROOT, requireFullPackage } from '@colonnade/service-kit/programs';
 import { parseAllDocuments } from 'yaml';
-import { authority } from '../../certificates.ts';
-import { natsUrl } from '../../config/nats.ts';
+import { ensureCaCertificate } from '../../certificates.ts';
+import { buildNatsUrl } from '../../config/nats.ts';
 import type { Installation } from '../../installation.ts';
-import { digest } from '../../text.ts';
-import type { Manifest } from './manifest.ts';
-import { podTemplate } from './pod-settings.ts';
-import { NEVER_PRUNE } from './root-key.ts';
+import { computeDigest } from '../../text.ts';
+import type { KubernetesManifest } from './manifest.ts';
+import { buildPodTemplate } from './pod-settings.ts';
+import { NO_PRUNE_ANNOTATIONS } from './root-key.ts';
 
 export const TLS_ROTATOR = 'tls-rotator';
 const DEFAULT_SECRET = 'ingress-tls';
 
-type ShippedManifest = Manifest & { metadata: { namespace?: string } };
+type ShippedManifest = KubernetesManifest & { metadata: { namespace?: string } };
 type RbacManifest = ShippedManifest & {
   rules?: { resourceNames?: string[] }[];
   subjects?: object[];
@@ -29,9 +29,9 @@ type Deployment = ShippedManifest & {
 };
 
 /** The group of tls-rotator's objects, if colonnade.yaml asks for it. */
-export function tlsRotatorGroups(site: Installation): [string, Manifest[]][] {
+export function buildTlsRotatorGroups(site: Installation): [string, KubernetesManifest[]][] {
   if (site.description.tls_rotator === undefined) return [];
-  requirePackage('"tls_rotator" in colonnade.yaml');
+  requireFullPackage('"tls_rotator" in colonnade.yaml');
   const manifests = [
     ...readShippedManifests<ShippedManifest>('crd').map(disablePruning),
     ...readShippedManifests<RbacManifest>('rbac').map((manifest) => adaptRbac(site, manifest)),
@@ -48,7 +48,7 @@ function readShippedManifests<T>(name: string): T[] {
 
 /** Deleting the definition would delete every IngressTLS in the cluster. */
 function disablePruning(manifest: ShippedManifest): ShippedManifest {
-  const metadata = { ...manifest.metadata, annotations: NEVER_PRUNE };
+  const metadata = { ...manifest.metadata, annotations: NO_PRUNE_ANNOTATIONS };
   return { ...manifest, metadata };
 }
 
@@ -71,8 +71,11 @@ function adaptRbac({ description }: Installation, manifest: RbacManifest): RbacM
 
 function adaptDeployment(site: Installation, deployment: Deployment): Deployment {
   const { metadata, spec } = deployment.spec.template;
-  const filesDigest = digest([site.secrets.nkey(TLS_ROTATOR).publicKey, authority(site.secrets)]);
-  const template = podTemplate(
+  const filesDigest = computeDigest([
+    site.secrets.nkey(TLS_ROTATOR).publicKey,
+    ensureCaCertificate(site.secrets),
+  ]);
+  const template = buildPodTemplate(
     site,
     { ...metadata, annotations: { ...metadata.annotations, 'colonnade/files': filesDigest } },
     { ...spec, containers: spec.containers.map((container) => adaptContainer(site, container)) },
@@ -83,7 +86,7 @@ function adaptDeployment(site: Installation, deployment: Deployment): Deployment
 function adaptContainer(site: Installation, container: Container): Container {
   const { image, tls_rotator } = site.description;
   const settings = {
-    NATS_URL: natsUrl(site),
+    NATS_URL: buildNatsUrl(site),
     ALLOWED_SOURCE_NAMESPACES: tls_rotator?.source_namespaces.join(','),
     ALLOWED_NODE_ADDRESSES: tls_rotator?.node_addresses?.join(','),
   };

@@ -2,9 +2,9 @@
 // pod for its turn. The two can be of different releases, so the request and its answers must stay compatible.
 import { createServer, type Server } from 'node:http';
 import { SERVICES } from '../../parts.ts';
-import { isAtLeast, messageOf } from '../../text.ts';
+import { getErrorMessage, isVersionAtLeast } from '../../text.ts';
 
-export const PROVISION = 'provision';
+export const PROVISIONER_NAME = 'provision';
 export const PROVISION_PORT = 8080;
 
 const WAIT_STATUS = 409;
@@ -15,10 +15,13 @@ type Process = { name: string; version: string };
  * Answers `GET /SERVICE/VERSION`.
  * @param provisionedVersion the release that has set up the streams and roles
  */
-export function createTurnServer(provisionedVersion: string, listRunning: () => Promise<Process[]>): Server {
+export function createUpgradeOrderServer(
+  provisionedVersion: string,
+  listRunning: () => Promise<Process[]>,
+): Server {
   const findBlocker = async (name: string, version: string) => {
     if (version === provisionedVersion) return findEarlierService({ name, version }, await listRunning());
-    return isAtLeast(provisionedVersion, version) ? undefined : `deployment/${PROVISION}`;
+    return isVersionAtLeast(provisionedVersion, version) ? undefined : `deployment/${PROVISIONER_NAME}`;
   };
   return createServer(({ url = '' }, response) => {
     const [, name = '', version = ''] = url.split('/');
@@ -27,7 +30,7 @@ export function createTurnServer(provisionedVersion: string, listRunning: () => 
         blocker
           ? response.writeHead(WAIT_STATUS).end(`Waiting for ${blocker} to run ${version}.`)
           : response.end(),
-      (error) => response.writeHead(503).end(messageOf(error)),
+      (error) => response.writeHead(503).end(getErrorMessage(error)),
     );
   });
 }
@@ -37,7 +40,7 @@ function findEarlierService({ name, version }: Process, running: readonly Proces
   const listVersions = (service: string) =>
     running.filter((instance) => instance.name === service).map((instance) => instance.version);
   const isBehind = (service: string) =>
-    listVersions(service).some((runningVersion) => !isAtLeast(runningVersion, version));
+    listVersions(service).some((runningVersion) => !isVersionAtLeast(runningVersion, version));
   if (!SERVICES.some(isBehind) || listVersions(name).includes(version)) return undefined;
   const earlier = SERVICES.slice(0, (SERVICES as readonly string[]).indexOf(name));
   return earlier.find((service) => isBehind(service) || listVersions(service).length === 0);
@@ -47,12 +50,12 @@ function findEarlierService({ name, version }: Process, running: readonly Proces
  * A program for `node -e`, which works in the image of any release. It gives up if nobody answers, so that a restart
  * never depends on the provisioning pod, but it is more patient once it knows of an upgrade.
  */
-export const awaitTurnProgram = (origin: string, service: string): string => `(async () => {
+export const buildUpgradeWaitProgram = (origin: string, service: string): string => `(async () => {
   const url = "${origin}/${service}/" + require("./package.json").version;
   for (let tries = 2, told; tries > 0; tries -= 1) {
     const [status, text] = await fetch(url, { signal: AbortSignal.timeout(10000) })
       .then(async (answer) => [answer.status, await answer.text()])
-      .catch((error) => [0, "Cannot ask deployment/${PROVISION} about upgrades: " + (error.cause ?? error).message]);
+      .catch((error) => [0, "Cannot ask deployment/${PROVISIONER_NAME} about upgrades: " + (error.cause ?? error).message]);
     if (status === 200) break;
     if (status === ${WAIT_STATUS}) tries = 30;
     if (text !== told) console.error(told = text);
@@ -62,7 +65,9 @@ export const awaitTurnProgram = (origin: string, service: string): string => `(a
 })()`;
 
 /** A program for `node -e` that ends when the provisioning pod answers, or after three minutes. */
-export const awaitAnswerProgram = (origin: string): string => `setTimeout(() => process.exit(), 180000);
+export const buildProvisionerWaitProgram = (
+  origin: string,
+): string => `setTimeout(() => process.exit(), 180000);
 (function ask() {
   fetch("${origin}").then(() => process.exit(), () => setTimeout(ask, 1000));
 })()`;

@@ -1,21 +1,21 @@
-import { ColonnadeError, quantity } from '@colonnade/contracts';
+import { ColonnadeError, formatQuantity } from '@colonnade/contracts';
 import { applyBatch, packBatch } from '../../mutations/batch.ts';
 import type { Mutation } from '../../mutations/mutations.ts';
 import type { PillarRecord } from '../../records/pillars.ts';
 import { CHANGE_TICKS_KEPT } from '../../rules/clock.ts';
-import { kidOf, refuseClosed } from '../../rules/key-use.ts';
+import { assertNoClosedKids, getKid } from '../../rules/key-use.ts';
 import { openConnection } from '../connection.ts';
 import { fromPillar, type PillarDocument, type VersionDocument } from '../documents.ts';
 import { createTransaction } from '../make-tick.ts';
 import { migrate } from '../migrate.ts';
 import { createRows } from '../rows.ts';
 import { packStoredValue } from '../stored-value.ts';
-import type { Group } from '../transaction.ts';
+import type { TransactionGroup } from '../transaction.ts';
 import { createWriteQueue, type WriteQueue } from '../write-queue.ts';
-import { type ForeignDocument, idText } from './fields.ts';
-import { judge } from './judge.ts';
-import { type AdoptOptions, type AdoptPlace, openPlace } from './place.ts';
-import { type AdoptionPlan, makePlan, recordHash, recordText } from './plan.ts';
+import { type ForeignDocument, formatDocumentId } from './fields.ts';
+import { validateDocument } from './judge.ts';
+import { type AdoptionSource, type AdoptOptions, openAdoptionSource } from './place.ts';
+import { type AdoptionPlan, buildAdoptionPlan, hashRecord, serializeRecord } from './plan.ts';
 
 export type AdoptionReport = { adopted: number; leftOut: number };
 
@@ -42,8 +42,8 @@ const TARGETS_PER_BATCH = 100;
  */
 export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport> {
   await using connection = openConnection(options);
-  const source = openPlace(connection, options, Date.now());
-  const { plan, confirmed } = await connection.use(() => makePlan(connection, source));
+  const source = openAdoptionSource(connection, options, Date.now());
+  const { plan, confirmed } = await connection.use(() => buildAdoptionPlan(connection, source));
   checkPlan(plan, options);
   await connection.use(() => migrate(connection, { overForeignPillars: source.inPlace }));
   if (await connection.use(() => createRows(connection.tables, connection.limit).hasReviews()))
@@ -75,14 +75,14 @@ function checkPlan(plan: AdoptionPlan, { confirm, leaveOut = false }: ConfirmedA
   const advice = plan.inPlace ? 'correct or remove them first' : 'correct them, or leave them out';
   throw new ColonnadeError(
     'conflict',
-    `${quantity(plan.misfits.count, 'document does', 'documents do')} not fit: ${advice}`,
+    `${formatQuantity(plan.misfits.count, 'document does', 'documents do')} not fit: ${advice}`,
   );
 }
 
 async function createTargets(
   queue: WriteQueue,
   missing: AdoptionPlan['missing'],
-  { by, atMs }: AdoptPlace,
+  { by, atMs }: AdoptionSource,
 ): Promise<void> {
   const expect = 'absent';
   const mutations: Mutation[] = [
@@ -111,14 +111,14 @@ async function createTargets(
  */
 async function adoptChunk(
   queue: WriteQueue,
-  source: AdoptPlace,
+  source: AdoptionSource,
   chunk: readonly ForeignDocument[],
   confirmed: Set<string>,
 ): Promise<number> {
   const unadopted = chunk.filter((document) => !source.isAdopted(document));
   const accepted = unadopted.flatMap((document): AcceptedDocument[] => {
-    const result = judge(document, source);
-    const isConfirmed = 'record' in result && confirmed.delete(recordHash(result.record, source.atMs));
+    const result = validateDocument(document, source);
+    const isConfirmed = 'record' in result && confirmed.delete(hashRecord(result.record, source.atMs));
     return isConfirmed ? [{ id: document._id, record: result.record }] : [];
   });
   if (source.inPlace && accepted.length < unadopted.length) throw collectionChangedError();
@@ -127,12 +127,12 @@ async function adoptChunk(
 }
 
 async function writePillars(
-  group: Group,
-  source: AdoptPlace,
+  group: TransactionGroup,
+  source: AdoptionSource,
   accepted: readonly AcceptedDocument[],
 ): Promise<void> {
-  refuseClosed(
-    accepted.flatMap(({ record }) => kidOf(record.value) ?? []),
+  assertNoClosedKids(
+    accepted.flatMap(({ record }) => getKid(record.value) ?? []),
     group.clock.closedKids,
   );
   const { tables, within, appended } = group;
@@ -151,20 +151,23 @@ async function writePillars(
 
 /** Adds the missing fields to the documents, provided that they have not changed since they were checked. */
 async function addMissingFields(
-  { tables, within }: Group,
-  source: AdoptPlace,
+  { tables, within }: TransactionGroup,
+  source: AdoptionSource,
   accepted: readonly AcceptedDocument[],
   documents: readonly PillarDocument[],
 ): Promise<void> {
   const filter = { _id: { $in: accepted.map(({ id }) => id) } } as object;
   const currentDocuments = await tables.pillars.find(filter, within).toArray();
   const currentById = new Map(
-    currentDocuments.map((document) => [idText(document._id), document as unknown as ForeignDocument]),
+    currentDocuments.map((document) => [
+      formatDocumentId(document._id),
+      document as unknown as ForeignDocument,
+    ]),
   );
   const updates = accepted.map(({ id, record }, i) => {
-    const document = currentById.get(idText(id));
+    const document = currentById.get(formatDocumentId(id));
     if (document === undefined || source.isAdopted(document)) throw collectionChangedError();
-    if (serializeDocument(document, source) !== recordText(record, source.atMs))
+    if (serializeDocument(document, source) !== serializeRecord(record, source.atMs))
       throw collectionChangedError();
     const { _id, ...ourFields } = documents[i] as PillarDocument;
     const missingFields = Object.entries(ourFields).filter(
@@ -175,9 +178,9 @@ async function addMissingFields(
   await tables.pillars.bulkWrite(updates as never, within);
 }
 
-function serializeDocument(document: ForeignDocument, source: AdoptPlace): string {
-  const result = judge(document, source);
-  return 'record' in result ? recordText(result.record, source.atMs) : '';
+function serializeDocument(document: ForeignDocument, source: AdoptionSource): string {
+  const result = validateDocument(document, source);
+  return 'record' in result ? serializeRecord(result.record, source.atMs) : '';
 }
 
 function collectionChangedError(): ColonnadeError {

@@ -46,7 +46,7 @@ export function mapFields(
 }
 
 /** Formats an ID so that a person can look the document up. IDs of unusual types are written as extended JSON. */
-export function idText(id: unknown): string {
+export function formatDocumentId(id: unknown): string {
   if (typeof id === 'string') return id;
   return id instanceof ObjectId ? id.toHexString() : BSON.EJSON.stringify(id, { relaxed: false });
 }

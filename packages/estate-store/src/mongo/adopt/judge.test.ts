@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseValue } from '@colonnade/value';
 import { BSON, Decimal128, Double, Int32, ObjectId } from 'mongodb';
 import { type ForeignDocument, SALT_BOX_FIELDS } from './fields.ts';
-import { judge } from './judge.ts';
+import { validateDocument } from './judge.ts';
 
 const ID = new ObjectId('66f000000000000000000001');
 const OPTIONS = { fields: SALT_BOX_FIELDS, inPlace: true, by: 'adopter', atMs: 7 };
@@ -24,7 +24,7 @@ const sealed = {
 /** Round-trips the document through BSON, as if another program had written it. */
 const validate = (document: object, options = OPTIONS) => {
   const bytes = BSON.serialize({ _id: ID, ...document });
-  return judge(BSON.deserialize(bytes, { promoteValues: false }) as ForeignDocument, options);
+  return validateDocument(BSON.deserialize(bytes, { promoteValues: false }) as ForeignDocument, options);
 };
 
 const findProblems = (document: object, options = OPTIONS) => {

@@ -15,17 +15,17 @@ import {
   zTemplateId,
   zUserSub,
 } from '@colonnade/contracts';
-import { canonicalBytes, isValue, type Value } from '@colonnade/value';
+import { isValue, toCanonicalBytes, type Value } from '@colonnade/value';
 import { ObjectId } from 'mongodb';
 import type { PillarRecord } from '../../records/pillars.ts';
-import { kidOf } from '../../rules/key-use.ts';
-import { masterOf } from '../../rules/pillar-target.ts';
+import { getKid } from '../../rules/key-use.ts';
+import { getPillarMaster } from '../../rules/pillar-target.ts';
 import { NO_KID } from '../schema.ts';
 import { readStoredValue } from '../stored-value.ts';
-import { type AdoptFields, type ForeignDocument, idText, mapFields } from './fields.ts';
+import { type AdoptFields, type ForeignDocument, formatDocumentId, mapFields } from './fields.ts';
 
 /** Why a document cannot be adopted. */
-export type Misfit =
+export type AdoptionProblem =
   | 'pid'
   | 'tgt_type'
   | 'tgt_id'
@@ -53,11 +53,14 @@ export type Misfit =
   /** An earlier document of the collection has this pid, or this target, name and pillarenv. */
   | 'twice';
 
-export type Judgement = { id: string } & ({ record: PillarRecord } | { misfits: readonly Misfit[] });
+export type DocumentValidation = { id: string } & (
+  | { record: PillarRecord }
+  | { misfits: readonly AdoptionProblem[] }
+);
 
 type RawFields = Record<keyof AdoptFields, unknown>;
 
-export type JudgeOptions = {
+export type ValidateDocumentOptions = {
   fields: AdoptFields;
   /** The documents themselves become pillars, so they must not already use our field names. */
   inPlace: boolean;
@@ -70,12 +73,15 @@ export type JudgeOptions = {
  * Runs the checks on a document that do not need the estate.
  * @returns the record that it would become, with tick 0, or everything that is wrong with it
  */
-export function judge(document: ForeignDocument, options: JudgeOptions): Judgement {
-  const id = idText(document._id);
+export function validateDocument(
+  document: ForeignDocument,
+  options: ValidateDocumentOptions,
+): DocumentValidation {
+  const id = formatDocumentId(document._id);
   const raw = mapFields(document, options.fields);
   const pid = hasForeignPidOrTick(document, options) ? undefined : readPid(raw.pid);
   const value = readValue(raw.value);
-  const misfits: readonly Misfit[] = [
+  const misfits: readonly AdoptionProblem[] = [
     ...problemIf('pid', pid === undefined),
     ...checkTarget(raw),
     ...problemIf('name', !zPillarName.safeParse(raw.name).success),
@@ -97,10 +103,10 @@ export function judge(document: ForeignDocument, options: JudgeOptions): Judgeme
 function hasReservedField(document: ForeignDocument, record: PillarRecord): boolean {
   const { kid, of_master: master, value_json: text } = document;
   const { tgtType, tgtId, pillarenv, value, isSecret } = record;
-  const expectedKid = kidOf(value) ?? (isSecret ? NO_KID : undefined);
+  const expectedKid = getKid(value) ?? (isSecret ? NO_KID : undefined);
   return (
     ((kid ?? undefined) !== undefined && kid !== expectedKid) ||
-    ((master ?? undefined) !== undefined && master !== masterOf(tgtType, tgtId, pillarenv)) ||
+    ((master ?? undefined) !== undefined && master !== getPillarMaster(tgtType, tgtId, pillarenv)) ||
     (text ?? undefined) !== undefined
   );
 }
@@ -123,7 +129,7 @@ function hasValidOrigin({ created_by, updated_by, created_at, updated_at }: RawF
   return isString(created_by) && isString(updated_by) && isDate(created_at) && isDate(updated_at);
 }
 
-function readOrigin(raw: RawFields, id: unknown, { by, atMs }: JudgeOptions) {
+function readOrigin(raw: RawFields, id: unknown, { by, atMs }: ValidateDocumentOptions) {
   const defaultCreatedAtMs = id instanceof ObjectId ? id.getTimestamp().getTime() : atMs;
   const createdBy = (raw.created_by as string | null | undefined) ?? by;
   const createdAtMs = isValidDate(raw.created_at) ? raw.created_at.getTime() : defaultCreatedAtMs;
@@ -139,12 +145,15 @@ function isValidDate(value: unknown): value is Date {
   return value instanceof Date && Number.isFinite(value.getTime());
 }
 
-function problemIf(problem: Misfit, condition: boolean): Misfit[] {
+function problemIf(problem: AdoptionProblem, condition: boolean): AdoptionProblem[] {
   return condition ? [problem] : [];
 }
 
 /** Whether the document already has another program's `pid` or `tick` field. */
-function hasForeignPidOrTick(document: ForeignDocument, { fields, inPlace }: JudgeOptions): boolean {
+function hasForeignPidOrTick(
+  document: ForeignDocument,
+  { fields, inPlace }: ValidateDocumentOptions,
+): boolean {
   if (!inPlace) return false;
   return document.tick !== undefined || (document.pid !== undefined && fields.pid !== 'pid');
 }
@@ -162,18 +171,18 @@ function readValue(raw: unknown): Value | undefined {
   }
 }
 
-function checkValue(value: Value | undefined, isSecret: boolean): Misfit[] {
+function checkValue(value: Value | undefined, isSecret: boolean): AdoptionProblem[] {
   if (value === undefined) return ['value_type'];
   if (!isValue(value, { maxDepth: LIMITS.valueDepth })) return ['value_size'];
   if (isSecret) return checkSealedValue(value);
   if (hasEncMarker(value) || hasNestedEncMarker(value)) return ['not_secret'];
-  return canonicalBytes(value).length <= LIMITS.valueBytes ? [] : ['value_size'];
+  return toCanonicalBytes(value).length <= LIMITS.valueBytes ? [] : ['value_size'];
 }
 
 const [NONCE_BYTES, TAG_BYTES, WRAPPED_BYTES] = [12, 16, 48];
 
 /** Applies the same checks as crypto-kms, because a value that it rejects would fail every merge of its scope. */
-function checkSealedValue(value: Value): Misfit[] {
+function checkSealedValue(value: Value): AdoptionProblem[] {
   const decoded = zEnc.safeDecode(value as never);
   if (!decoded.success) return ['not_sealed'];
   const { nonce_b64, ct_b64, dek_wrap_nonce_b64, dek_wrapped_b64 } = decoded.data.$enc;
@@ -190,7 +199,7 @@ function getDecodedLength(base64: string): number {
   return bytes.toString('base64') === base64 ? bytes.length : Number.NaN;
 }
 
-function checkTarget({ tgt_type, tgt_id, pillarenv }: RawFields): Misfit[] {
+function checkTarget({ tgt_type, tgt_id, pillarenv }: RawFields): AdoptionProblem[] {
   if (!(TGT_TYPES as readonly unknown[]).includes(tgt_type)) return ['tgt_type'];
   // The parts of an AAD are joined with ":", so a secret whose tgt_id contains one can never be decrypted.
   if (typeof tgt_id !== 'string' || tgt_id.includes(':')) return ['tgt_id'];

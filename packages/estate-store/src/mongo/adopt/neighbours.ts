@@ -1,13 +1,13 @@
 import { parseEnv } from '@colonnade/contracts';
 import { valuesEqual } from '@colonnade/value';
 import type { PillarRecord } from '../../records/pillars.ts';
-import { kidOf } from '../../rules/key-use.ts';
-import { minionCursor } from '../../rules/page.ts';
+import { getKid } from '../../rules/key-use.ts';
+import { toMinionKey } from '../../rules/page.ts';
 import type { Connection, Tables } from '../connection.ts';
 import { toPillar } from '../documents.ts';
 import { readClosedKids } from '../key-use.ts';
 import { shortHash } from './fields.ts';
-import type { Misfit } from './judge.ts';
+import type { AdoptionProblem } from './judge.ts';
 
 /** The targets that the adopted pillars need and the estate does not have yet. */
 export type MissingTargets = {
@@ -19,16 +19,16 @@ export type MissingTargets = {
 };
 
 /** The result of comparing a record with the estate: its problems, or that it was adopted earlier. */
-export type Comparison = { misfits: readonly Misfit[]; isAdopted: boolean };
+export type EstateComparison = { misfits: readonly AdoptionProblem[]; isAdopted: boolean };
 
 /** Compares one chunk with the estate. Call it for each chunk of a collection in turn. */
-export type CompareChunk = (records: readonly PillarRecord[]) => Promise<Comparison[]>;
+export type CompareChunk = (records: readonly PillarRecord[]) => Promise<EstateComparison[]>;
 
 /**
  * Compares valid records with the estate and with each other, checking their targets and looking for collisions. Adds
  * the missing targets of the accepted records to `missing`.
  */
-export function createComparer(
+export function createEstateComparer(
   connection: Connection,
   inPlace: boolean,
   missing: MissingTargets,
@@ -42,8 +42,8 @@ export function createComparer(
     const { taken, adopted } = await findCollisions(tables, records, inPlace);
     return records.map((record) => {
       if (adopted.has(record)) return { misfits: [], isAdopted: true };
-      const kid = kidOf(record.value);
-      const misfits: Misfit[] = [
+      const kid = getKid(record.value);
+      const misfits: AdoptionProblem[] = [
         ...(taken.has(record) ? (['taken'] as const) : []),
         ...(kid !== undefined && closedKids.includes(kid) ? (['kid_closed'] as const) : []),
         ...(hasOtherOwner(record, owners, missing) ? (['owner'] as const) : []),
@@ -78,7 +78,7 @@ function recordMissingTargets(
   }
   if (env.kind === 'minion' && tgtType === 'minion') {
     if (!fleet.masters.has(env.master)) missing.masters.add(env.master);
-    const key = minionCursor({ master: env.master, id: env.minionId });
+    const key = toMinionKey({ master: env.master, id: env.minionId });
     if (!fleet.minions.has(key)) missing.minions.add(key);
   }
 }
@@ -105,7 +105,7 @@ async function readFleet(tables: Tables, records: readonly PillarRecord[]) {
   const envs = records.map(({ pillarenv }) => parseEnv(pillarenv)).filter((env) => env.kind === 'minion');
   const options = { projection: { _id: 1 } } as const;
   const masters = tables.masters.find({ _id: { $in: envs.map(({ master }) => master) } }, options);
-  const keys = envs.map(({ master, minionId: id }) => minionCursor({ master, id }));
+  const keys = envs.map(({ master, minionId: id }) => toMinionKey({ master, id }));
   const minions = tables.minions.find({ _id: { $in: keys } }, options);
   return {
     masters: new Set((await masters.toArray()).map(({ _id }) => _id)),

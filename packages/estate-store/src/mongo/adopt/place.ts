@@ -5,7 +5,7 @@ import type { MongoOptions } from '../options.ts';
 import { INDEX } from '../schema.ts';
 import { TABLE_NAMES } from '../table-names.ts';
 import { type AdoptFields, type ForeignDocument, SALT_BOX_FIELDS } from './fields.ts';
-import type { JudgeOptions } from './judge.ts';
+import type { ValidateDocumentOptions } from './judge.ts';
 
 export type AdoptOptions = MongoOptions & {
   /** The collection to adopt, on the same server. Defaults to `pillars` in the estate's database. */
@@ -19,7 +19,7 @@ export type AdoptOptions = MongoOptions & {
 /** The number of documents that are checked together and adopted in one transaction. */
 const CHUNK_SIZE = 100;
 
-export type AdoptPlace = JudgeOptions & {
+export type AdoptionSource = ValidateDocumentOptions & {
   /** The names of the estate's database, the source database and the source collection. */
   names: readonly string[];
   /** @throws ColonnadeError `misconfigured` when there is no such collection */
@@ -30,7 +30,11 @@ export type AdoptPlace = JudgeOptions & {
 };
 
 /** @throws ColonnadeError `misconfigured` if custom field names are given for the estate's own collection */
-export function openPlace(connection: Connection, options: AdoptOptions, atMs: number): AdoptPlace {
+export function openAdoptionSource(
+  connection: Connection,
+  options: AdoptOptions,
+  atMs: number,
+): AdoptionSource {
   const { database = options.database, collection = TABLE_NAMES.pillars } = options.source ?? {};
   const inPlace = database === options.database && collection === TABLE_NAMES.pillars;
   const fields = { ...SALT_BOX_FIELDS, ...options.fields };

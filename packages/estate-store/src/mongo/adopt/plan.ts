@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
-import { canonicalText } from '@colonnade/value';
+import { stringifyCanonical } from '@colonnade/value';
 import { ObjectId } from 'mongodb';
 import type { PillarRecord } from '../../records/pillars.ts';
-import { kidOf } from '../../rules/key-use.ts';
+import { getKid } from '../../rules/key-use.ts';
 import { type Connection, openConnection } from '../connection.ts';
 import { shortHash } from './fields.ts';
-import { type Judgement, judge, type Misfit } from './judge.ts';
-import { createComparer, type MissingTargets } from './neighbours.ts';
-import { type AdoptOptions, type AdoptPlace, openPlace } from './place.ts';
+import { type AdoptionProblem, type DocumentValidation, validateDocument } from './judge.ts';
+import { createEstateComparer, type MissingTargets } from './neighbours.ts';
+import { type AdoptionSource, type AdoptOptions, openAdoptionSource } from './place.ts';
 
 export type AdoptionPlan = {
   /** True if the documents themselves become pillars, false if they are copied. */
@@ -24,9 +24,9 @@ export type AdoptionPlan = {
      */
     ofSaltBox: number;
     /** How often each reason was found. */
-    reasons: Partial<Record<Misfit, number>>;
+    reasons: Partial<Record<AdoptionProblem, number>>;
     /** Only the first few rejected documents. The others show up once these are fixed. */
-    first: readonly { id: string; misfits: readonly Misfit[] }[];
+    first: readonly { id: string; misfits: readonly AdoptionProblem[] }[];
   };
   /** The targets that will be created: minions as `master/id`, and collections with their owners. */
   missing: {
@@ -57,7 +57,7 @@ const MAX_LISTED_REJECTIONS = 100;
 export async function planAdoption(options: AdoptOptions): Promise<AdoptionPlan> {
   await using connection = openConnection(options);
   const { plan } = await connection.use(() =>
-    makePlan(connection, openPlace(connection, options, Date.now())),
+    buildAdoptionPlan(connection, openAdoptionSource(connection, options, Date.now())),
   );
   return plan;
 }
@@ -66,20 +66,20 @@ export async function planAdoption(options: AdoptOptions): Promise<AdoptionPlan>
  * Builds the plan on an open connection.
  * @returns the plan and a hash of each accepted record, so that nothing else gets adopted
  */
-export async function makePlan(
+export async function buildAdoptionPlan(
   connection: Connection,
-  source: AdoptPlace,
+  source: AdoptionSource,
 ): Promise<{ plan: AdoptionPlan; confirmed: Set<string> }> {
   await source.check();
   const missing: MissingTargets = { masters: new Set(), minions: new Set(), collections: new Map() };
-  const compareChunk = createComparer(connection, source.inPlace, missing);
+  const compareChunk = createEstateComparer(connection, source.inPlace, missing);
   const tally = createTally(source);
   let ofSaltBox = 0;
   for await (const chunk of source.read()) {
     const unadopted = chunk.filter((document) => !source.isAdopted(document));
     tally.adopted(chunk.length - unadopted.length);
     ofSaltBox += unadopted.filter((document) => document[source.fields.tgt_id] instanceof ObjectId).length;
-    const validations = unadopted.map((document) => judge(document, source));
+    const validations = unadopted.map((document) => validateDocument(document, source));
     const records = validations.flatMap((validation) => ('record' in validation ? [validation.record] : []));
     const comparisons = new Map(
       (await compareChunk(records)).map((comparison, i) => [records[i], comparison]),
@@ -104,19 +104,19 @@ export async function makePlan(
   return { plan, confirmed };
 }
 
-function createTally({ names, atMs }: AdoptPlace) {
+function createTally({ names, atMs }: AdoptionSource) {
   const hash = createHash('sha256').update(JSON.stringify(names));
-  const reasons: Partial<Record<Misfit, number>> = {};
-  const first: { id: string; misfits: readonly Misfit[] }[] = [];
+  const reasons: Partial<Record<AdoptionProblem, number>> = {};
+  const first: { id: string; misfits: readonly AdoptionProblem[] }[] = [];
   const counts = { documents: 0, adopted: 0, fits: 0, otherRoots: 0 };
   const kids = new Map<string, number>();
   const confirmed = new Set<string>();
   let rejectedCount = 0;
   const recordAccepted = (record: PillarRecord) => {
     counts.fits += 1;
-    confirmed.add(recordHash(record, atMs));
+    confirmed.add(hashRecord(record, atMs));
     if (record.tgtType === 'root' && record.tgtId !== 'root') counts.otherRoots += 1;
-    const kid = kidOf(record.value);
+    const kid = getKid(record.value);
     if (kid !== undefined) kids.set(kid, (kids.get(kid) ?? 0) + 1);
   };
   return {
@@ -124,11 +124,11 @@ function createTally({ names, atMs }: AdoptPlace) {
       counts.documents += count;
       counts.adopted += count;
     },
-    judged(validation: Judgement, misfits: readonly Misfit[]): void {
+    judged(validation: DocumentValidation, misfits: readonly AdoptionProblem[]): void {
       counts.documents += 1;
       const { id } = validation;
       hash.update(
-        JSON.stringify([id, misfits, 'record' in validation ? recordText(validation.record, atMs) : '']),
+        JSON.stringify([id, misfits, 'record' in validation ? serializeRecord(validation.record, atMs) : '']),
       );
       if (misfits.length === 0 && 'record' in validation) {
         recordAccepted(validation.record);
@@ -149,15 +149,15 @@ function createTally({ names, atMs }: AdoptPlace) {
 }
 
 /** Serializes everything that is adopted. The fallback time (`atMs`) is left out because it differs between plans. */
-export function recordText(record: PillarRecord, atMs: number): string {
+export function serializeRecord(record: PillarRecord, atMs: number): string {
   const { pid, tgtType, tgtId, pillarenv, name, value, isSecret, createdBy, updatedBy } = record;
   const times = [record.createdAtMs, record.updatedAtMs].map((ms) => (ms === atMs ? null : ms));
   const identity = [pid, tgtType, tgtId, pillarenv, name];
-  return JSON.stringify([...identity, canonicalText(value), isSecret, createdBy, updatedBy, ...times]);
+  return JSON.stringify([...identity, stringifyCanonical(value), isSecret, createdBy, updatedBy, ...times]);
 }
 
-export function recordHash(record: PillarRecord, atMs: number): string {
-  return shortHash(recordText(record, atMs));
+export function hashRecord(record: PillarRecord, atMs: number): string {
+  return shortHash(serializeRecord(record, atMs));
 }
 
 function listMissing({ masters, minions, collections }: MissingTargets): AdoptionPlan['missing'] {

@@ -4,7 +4,7 @@ import type { Value } from '@colonnade/value';
  * The contents of a Salt.Box database, with each list in creation order. An `id` is the document's `_id` in
  * hexadecimal. A string field that is absent or has another type is read as empty.
  */
-export type SaltBox = {
+export type SaltBoxData = {
   masters: readonly { name: string; status: string }[];
   minions: readonly SaltBoxMinion[];
   collections: readonly SaltBoxCollection[];

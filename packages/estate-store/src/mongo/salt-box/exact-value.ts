@@ -1,4 +1,4 @@
-import { objectOf, type Value } from '@colonnade/value';
+import { toOrderedObject, type Value } from '@colonnade/value';
 import { BSON } from 'mongodb';
 
 const { BSONType } = BSON;
@@ -42,7 +42,7 @@ function readElement(bytes: Buffer, { type, offset, length }: Element): Value | 
       return readMembers(bytes, offset)?.map(([, item]) => item);
     case BSONType.object: {
       const members = readMembers(bytes, offset);
-      return members && objectOf(members);
+      return members && toOrderedObject(members);
     }
     default:
       return undefined;

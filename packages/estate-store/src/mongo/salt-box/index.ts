@@ -1,6 +1,6 @@
 export type {
-  SaltBox,
   SaltBoxCollection,
+  SaltBoxData,
   SaltBoxMinion,
   SaltBoxPillar,
   SaltBoxTask,

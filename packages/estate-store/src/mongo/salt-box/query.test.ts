@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { convertDates, findObstacle } from './query.ts';
+import { convertDates, findQueryProblem } from './query.ts';
 
 test('skips a query that runs code or uses a field that Salt.Box computes', () => {
   for (const [query, reason] of [
@@ -18,12 +18,12 @@ test('skips a query that runs code or uses a field that Salt.Box computes', () =
     [{ created: { $gt: '2026-13-01 00:00:00' } }, /invalid date/u],
     ['{}', /not a mapping/u],
   ] as const)
-    assert.match(findObstacle(query) ?? '', reason);
+    assert.match(findQueryProblem(query) ?? '', reason);
 });
 
 test('allows grains and values that look like forbidden operators or fields', () => {
   for (const query of [{}, { 'grains.extra': '$where' }, { extras: 1 }, { a: { $elemMatch: { extra: 1 } } }])
-    assert.equal(findObstacle(query), undefined);
+    assert.equal(findQueryProblem(query), undefined);
 });
 
 test('converts the same strings to dates as Salt.Box', () => {

@@ -10,7 +10,7 @@ const OBJECT_ID = /^[0-9a-f]{24}$/iu;
 const DATE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d:\d\d|T\d\d:\d\d:\d\d\.\d{3}(?<zone>Z|\+\d\d:\d\d))?$/u;
 
 /** Returns the reason why a collection's query must not be run, or undefined if it is safe. */
-export function findObstacle(query: unknown): string | undefined {
+export function findQueryProblem(query: unknown): string | undefined {
   if (typeof query !== 'object' || Array.isArray(query)) return 'its query is not a mapping';
   const { keys, texts } = collectStrings(query);
   const operator = keys.find((key) => CODE_OPERATOR.test(key));
@@ -21,7 +21,7 @@ export function findObstacle(query: unknown): string | undefined {
   const [field] = listFields(query).flatMap((name) => COMPUTED_FIELD.exec(name) ?? []);
   if (field !== undefined) return `its query uses "${field}", which only Salt.Box can compute`;
   // Some versions of Salt.Box also try such a string as an ObjectId, and the database doesn't say which one wrote it.
-  if (topFieldsOf(query).has('_id') && texts.some((text) => OBJECT_ID.test(text)))
+  if (listTopLevelFields(query).has('_id') && texts.some((text) => OBJECT_ID.test(text)))
     return 'its query compares "_id" with a string';
   const invalid = texts.find((text) => DATE.test(text) && parseDate(text) === undefined);
   return invalid && `its query contains the invalid date ${invalid}`;
@@ -46,7 +46,7 @@ function parseDate(text: string): Date | undefined {
 }
 
 /** The top-level fields of a minion that a query reads, without operators and variables. */
-export function topFieldsOf(query: unknown): Set<string> {
+export function listTopLevelFields(query: unknown): Set<string> {
   return new Set(listFields(query).flatMap((name) => /^[^$.][^.]*/u.exec(name) ?? []));
 }
 

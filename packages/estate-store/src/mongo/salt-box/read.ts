@@ -3,9 +3,15 @@ import { BSON, type Db, type Document, type FindOptions, MongoServerError, Objec
 import { openConnection } from '../connection.ts';
 import { toMongoStoreError } from '../errors.ts';
 import type { MongoOptions } from '../options.ts';
-import type { SaltBox, SaltBoxCollection, SaltBoxPillar, SaltBoxTask, SaltBoxTemplate } from './documents.ts';
+import type {
+  SaltBoxCollection,
+  SaltBoxData,
+  SaltBoxPillar,
+  SaltBoxTask,
+  SaltBoxTemplate,
+} from './documents.ts';
 import { readExactField } from './exact-value.ts';
-import { convertDates, findObstacle, topFieldsOf } from './query.ts';
+import { convertDates, findQueryProblem, listTopLevelFields } from './query.ts';
 
 /** The server-side time limit for one query. */
 const QUERY_TIMEOUT_MS = 60_000;
@@ -17,7 +23,7 @@ const KEEP_BSON_TYPES = { promoteValues: false, bsonRegExp: true } as const;
  * Reads a Salt.Box database without writing to it. The server need not be in a replica set.
  * @throws ColonnadeError `unavailable` | `misconfigured`, also if it is not a Salt.Box database
  */
-export async function readSaltBox(options: MongoOptions): Promise<SaltBox> {
+export async function readSaltBox(options: MongoOptions): Promise<SaltBoxData> {
   await using connection = openConnection({ operationTimeoutMs: QUERY_TIMEOUT_MS, ...options });
   const { db } = connection;
   try {
@@ -112,7 +118,7 @@ async function readCollections(db: Db): Promise<SaltBoxCollection[]> {
 }
 
 async function matchMinions(db: Db, query: Document): Promise<SaltBoxCollection['matches']> {
-  const skipped = findObstacle(query);
+  const skipped = findQueryProblem(query);
   if (skipped !== undefined) return { skipped };
   try {
     const minions = await find(db, 'minions', ['_id'], convertDates(query) as Document).toArray();
@@ -131,7 +137,7 @@ async function matchMinions(db: Db, query: Document): Promise<SaltBoxCollection[
 async function findUnknownField(db: Db, query: Document): Promise<string | undefined> {
   const hasMinion = async (filter: Document) =>
     (await find(db, 'minions', ['_id'], filter).limit(1).toArray()).length > 0;
-  for (const field of topFieldsOf(query))
+  for (const field of listTopLevelFields(query))
     if (!(await hasMinion({ [field]: { $exists: true } })) && (await hasMinion({}))) return field;
   return undefined;
 }

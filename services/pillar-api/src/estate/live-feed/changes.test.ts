@@ -3,8 +3,8 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { EstateSnapshot } from '@colonnade/estate-store';
-import { type Principal, rightsOf } from '../../auth/authenticate.ts';
-import { createChanges } from './changes.ts';
+import { computeRights, type Principal } from '../../auth/authenticate.ts';
+import { createChangeStreams } from './changes.ts';
 
 const snapshot: EstateSnapshot = {
   clock: { incarnation: 'life', tick: 7 },
@@ -25,13 +25,13 @@ function buildCaller(renew: () => Promise<Principal>): Principal {
     renew,
     granted: async () => assert.fail('nothing is asked of crypto-kms'),
     workload: undefined,
-    ...rightsOf({ roles: ['viewer'], scopedRoles: [] }, tree),
+    ...computeRights({ roles: ['viewer'], scopedRoles: [] }, tree),
   };
 }
 
 test('a stream ends once its token is no longer valid', async () => {
   const store = { snapshot: async () => snapshot };
-  using changes = createChanges(store);
+  using changes = createChangeStreams(store);
   let isTokenDeleted = false;
   const renew = async (): Promise<Principal> => {
     if (isTokenDeleted) throw new ColonnadeError('unauthorized', 'gone');
@@ -49,7 +49,7 @@ test('a stream ends once its token is no longer valid', async () => {
 
 test('rejects a new stream while the store is down, without using up a slot', async () => {
   const store = { snapshot: () => Promise.reject(new ColonnadeError('unavailable', 'away')) };
-  using changes = createChanges(store);
+  using changes = createChangeStreams(store);
   for (let i = 0; i < 20; i += 1) {
     await assert.rejects(
       changes.open(

@@ -2,12 +2,18 @@ import type { Readable } from 'node:stream';
 import { ColonnadeError, LIMITS, toColonnadeError } from '@colonnade/contracts';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
-import { selectOn } from '../../auth/rights.ts';
-import { type Change, createFeed, type Feed, readChange, subjectOfKey } from './feed.ts';
-import { createEventStream, type EventStream, writeEventId } from './stream.ts';
+import { createPermissionFilter } from '../../auth/rights.ts';
+import {
+  type ChangeFeed,
+  createChangeFeed,
+  type FeedUpdate,
+  getChangeKeySubject,
+  readFeedUpdate,
+} from './feed.ts';
+import { createEventStream, type EventStream, formatEventId } from './stream.ts';
 
 /** Streams of changes to the estate. They carry only keys, so clients fetch the new content from the other routes. */
-export type Changes = Disposable & {
+export type ChangeStreams = Disposable & {
   /**
    * Streams until the client disconnects.
    * @throws ColonnadeError `overloaded` | `rate_limited` (too many streams)
@@ -27,13 +33,13 @@ export type Changes = Disposable & {
 type Client = {
   principal: Principal;
   stream: EventStream;
-  heard: Change[] | undefined;
+  heard: FeedUpdate[] | undefined;
   told: number;
   telling: Promise<void>;
 };
 
-export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
-  const feed: Feed = createFeed(store);
+export function createChangeStreams(store: Pick<EstateStore, 'snapshot'>): ChangeStreams {
+  const feed: ChangeFeed = createChangeFeed(store);
   const clients = new Set<Client>();
 
   const renew = async (client: Client) => {
@@ -45,7 +51,7 @@ export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
       client.stream.end(toColonnadeError(error).code);
     }
   };
-  const sendChange = (client: Client, change: Change) => {
+  const sendChange = (client: Client, change: FeedUpdate) => {
     if (change.changed !== 'all' && change.clock.tick <= client.told) return;
     client.told = change.clock.tick;
     // Chain the sends to keep them in order, because the filter may query the store.
@@ -69,8 +75,8 @@ export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
           else client.heard.push(change);
         });
         stream.body.once('close', unsubscribe);
-        const initialChange = await readChange(store, since);
-        stream.send({ name: 'ready', id: writeEventId(since ?? initialChange.clock), data: {} });
+        const initialChange = await readFeedUpdate(store, since);
+        stream.send({ name: 'ready', id: formatEventId(since ?? initialChange.clock), data: {} });
         client.told = since?.tick ?? initialChange.clock.tick;
         sendChange(client, initialChange);
         const { heard = [] } = client;
@@ -85,8 +91,8 @@ export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
     },
     async once(principal, since) {
       const stream = createEventStream(LIMITS.changeBacklogBytes);
-      const initialChange = await readChange(store, since);
-      stream.send({ name: 'ready', id: writeEventId(since ?? initialChange.clock), data: {} });
+      const initialChange = await readFeedUpdate(store, since);
+      stream.send({ name: 'ready', id: formatEventId(since ?? initialChange.clock), data: {} });
       const event = await toVisibleEvent(principal, initialChange);
       if (event !== undefined && (initialChange.changed === 'all' || initialChange.changed.length > 0))
         stream.send(event);
@@ -113,13 +119,13 @@ function assertStreamLimits(clients: ReadonlySet<Client>, { rateKey }: Principal
 }
 
 /** Returns the part of a change that this client may see, if any. */
-async function toVisibleEvent(principal: Principal, { clock, changed }: Change) {
-  const id = writeEventId(clock);
+async function toVisibleEvent(principal: Principal, { clock, changed }: FeedUpdate) {
+  const id = formatEventId(clock);
   if (changed === 'all') return { name: 'reset', id, data: { clock: clock.tick } };
-  const isVisible = await selectOn(principal, 'estate:read');
+  const isVisible = await createPermissionFilter(principal, 'estate:read');
   const canReadAll = principal.access.whole.has('estate:read');
   const visibleKeys = changed.filter((key) => {
-    const subject = subjectOfKey(key);
+    const subject = getChangeKeySubject(key);
     if (subject === 'estate') return canReadAll;
     return subject === 'tree' || isVisible(subject);
   });

@@ -1,25 +1,25 @@
 import type { ScopeTarget } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
-import { targetOfEnv } from '@colonnade/merge';
+import { parseEnvTarget } from '@colonnade/merge';
 import { readChanges } from '../read-snapshot.ts';
 
 /**
  * The keys that changed up to a clock. `all` means that everything must be reread, because too much changed or the
  * estate was restored.
  */
-export type Change = { clock: Clock; changed: readonly ChangeKey[] | 'all' };
+export type FeedUpdate = { clock: Clock; changed: readonly ChangeKey[] | 'all' };
 
 /**
  * Notifies listeners of changes to the estate, whichever process made them. Polls the store only while there are
  * listeners.
  */
-export type Feed = {
+export type ChangeFeed = {
   /**
    * Subscribes to all future writes.
    * @returns a function that unsubscribes
    * @throws ColonnadeError `unavailable`
    */
-  listen(listener: (change: Change) => void): Promise<() => void>;
+  listen(listener: (change: FeedUpdate) => void): Promise<() => void>;
   /**
    * Notifies listeners of the changes since the last call. Called by a background job.
    * @throws ColonnadeError `unavailable`
@@ -28,10 +28,10 @@ export type Feed = {
 };
 
 /** Reads the changes since a clock from one snapshot of the store. */
-export async function readChange(
+export async function readFeedUpdate(
   store: Pick<EstateStore, 'snapshot'>,
   since: Clock | undefined,
-): Promise<Change> {
+): Promise<FeedUpdate> {
   const { clock, changed } = await readChanges(store, since);
   if (since === undefined) return { clock, changed: [] };
   // Inventories are not among the keys that clients are told of.
@@ -41,13 +41,13 @@ export async function readChange(
   };
 }
 
-export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
-  const listeners = new Set<(change: Change) => void>();
+export function createChangeFeed(store: Pick<EstateStore, 'snapshot'>): ChangeFeed {
+  const listeners = new Set<(change: FeedUpdate) => void>();
   let lastClock: Clock | undefined;
   return {
     async listen(listener) {
       if (lastClock === undefined) {
-        const { clock } = await readChange(store, undefined);
+        const { clock } = await readFeedUpdate(store, undefined);
         lastClock ??= clock;
       }
       listeners.add(listener);
@@ -59,7 +59,7 @@ export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
         lastClock = undefined;
         return;
       }
-      const change = await readChange(store, lastClock);
+      const change = await readFeedUpdate(store, lastClock);
       const isNew = change.changed === 'all' || change.clock.tick > (lastClock?.tick ?? 0);
       lastClock = change.clock;
       if (isNew) for (const listener of listeners) listener(change);
@@ -71,13 +71,13 @@ export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
  * Returns the subject of a change key, which determines who may see it. `tree` means that collections were created,
  * moved or renamed; it names none of them, so every client gets it. `estate` is only for readers of the whole estate.
  */
-export function subjectOfKey(key: ChangeKey): ScopeTarget | 'tree' | 'estate' {
+export function getChangeKeySubject(key: ChangeKey): ScopeTarget | 'tree' | 'estate' {
   if (key === 'collections') return 'tree';
   const [kind, rest] = splitOnce(key, ':');
   if (kind === 'minion') return { tgtType: 'minion', tgtId: splitOnce(rest, '/')[1] };
   if (kind === 'task') return { tgtType: 'task', tgtId: rest };
   if (kind !== 'scope') return 'estate';
-  const target = targetOfEnv(rest);
+  const target = parseEnvTarget(rest);
   if (target === undefined || target.tgtType === 'task_tpl') return 'estate';
   return { tgtType: target.tgtType, tgtId: target.tgtId };
 }

@@ -41,12 +41,12 @@ export function createEventStream(maxBytes: number): EventStream {
 }
 
 /** Formats an event ID as `<incarnation>.<tick>`, so that a client cannot resume from a position before a restore. */
-export function writeEventId({ incarnation, tick }: Clock): string {
+export function formatEventId({ incarnation, tick }: Clock): string {
   return `${incarnation}.${tick}`;
 }
 
 /** Reads Last-Event-ID. @throws ColonnadeError `bad_request` */
-export function readEventId(header: string | string[] | undefined): Clock | undefined {
+export function parseEventId(header: string | string[] | undefined): Clock | undefined {
   if (header === undefined || header === '') return undefined;
   const match = typeof header === 'string' ? /^([\w-]{1,64})\.(\d{1,15})$/u.exec(header) : null;
   if (match?.[1] === undefined) {

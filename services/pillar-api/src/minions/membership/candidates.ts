@@ -4,32 +4,32 @@ import type { Clock, CollectionRecord, MinionRecord } from '@colonnade/estate-st
 import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
-import { keyOf } from '../reach.ts';
-import { rulingOf } from './ruling.ts';
+import { formatMinionKey } from '../reach.ts';
+import { getRuleSet } from './ruling.ts';
 
 type Store = Pick<Estate['store'], 'listMinions' | 'pickMinions' | 'pickInventories'>;
 
 /** Deleted collections map to undefined. */
-export type ById = ReadonlyMap<string, CollectionRecord | undefined>;
+export type CollectionRecordsById = ReadonlyMap<string, CollectionRecord | undefined>;
 
 /** `facts` is undefined if the minion has no inventory. */
-export type WithFacts = { minion: MinionRecord; facts: InventoryFacts | undefined };
+export type MinionWithFacts = { minion: MinionRecord; facts: InventoryFacts | undefined };
 
 /**
  * Yields stored minions with their facts. It holds one page at a time, and lets other requests run between pages.
  * @param keys all minions by default, in the store's order
  * @param isWanted decides whose inventory is worth reading
  */
-export async function* readWithFacts(
+export async function* readMinionsWithFacts(
   store: Store,
   keys?: readonly string[],
   isWanted: (minion: MinionRecord) => boolean = () => true,
-): AsyncGenerator<WithFacts[]> {
+): AsyncGenerator<MinionWithFacts[]> {
   for await (const page of keys === undefined ? readAll(store) : readByKeys(store, keys)) {
     const minions = page.filter(isWanted);
-    const inventories = await store.pickInventories(minions.map(keyOf));
+    const inventories = await store.pickInventories(minions.map(formatMinionKey));
     yield minions.map((minion) => {
-      const inventory = inventories.get(keyOf(minion));
+      const inventory = inventories.get(formatMinionKey(minion));
       return { minion, facts: inventory && decodeTree(zInventoryFacts, inventory.facts) };
     });
     await setImmediate();
@@ -37,21 +37,24 @@ export async function* readWithFacts(
 }
 
 /** Yields the minions that are in one of these collections by rule, or that match its rule. No other can be affected. */
-export async function* readConcerned(store: Store, collections: ById): AsyncGenerator<WithFacts> {
+export async function* readAffectedMinions(
+  store: Store,
+  collections: CollectionRecordsById,
+): AsyncGenerator<MinionWithFacts> {
   if (collections.size === 0) return;
-  const { heldBy, hasRules } = rulingOf(sortedList(collections));
+  const { heldBy, hasRules } = getRuleSet(toSortedCollections(collections));
   const isMember = ({ byRule = [] }: MinionRecord) => byRule.some((id) => collections.has(id));
-  for await (const page of readWithFacts(store, undefined, (minion) => hasRules || isMember(minion)))
+  for await (const page of readMinionsWithFacts(store, undefined, (minion) => hasRules || isMember(minion)))
     yield* page.filter(({ minion, facts }) => isMember(minion) || heldBy({ ...minion, facts }).length > 0);
 }
 
-export function sortedList(collections: ById): CollectionRecord[] {
+export function toSortedCollections(collections: CollectionRecordsById): CollectionRecord[] {
   const existing = [...collections.values()].filter((collection) => collection !== undefined);
   return existing.sort((a, b) => compareCodePoints(a.id, b.id));
 }
 
 /** Returns the minions whose record or inventory has been written since then. Undefined stands for all minions. */
-export async function findWritten(
+export async function findChangedMinions(
   store: Estate['store'],
   since: Clock | undefined,
 ): Promise<string[] | undefined> {

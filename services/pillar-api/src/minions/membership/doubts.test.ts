@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { doubtRules } from './doubts.ts';
+import { findRuleWarnings } from './doubts.ts';
 
 test('the search for a field stops reading inventories when its time is up', async () => {
   const controller = new AbortController();
@@ -11,6 +11,8 @@ test('the search for a field stops reading inventories when its time is up', asy
     return { rows: [], next: pages < 3 ? 'more' : undefined };
   };
   const rules = [{ id: 'web', conditions: [{ field: 'hostname', op: 'exists' }] }] as const;
-  await assert.rejects(doubtRules({ listInventories }, rules, [], controller.signal), { name: 'AbortError' });
+  await assert.rejects(findRuleWarnings({ listInventories }, rules, [], controller.signal), {
+    name: 'AbortError',
+  });
   assert.equal(pages, 1);
 });

@@ -1,9 +1,9 @@
 // Finds conditions that are valid, but that no inventory can satisfy in the way that their author meant.
 import { setImmediate } from 'node:timers/promises';
 import type { InventoryFacts, RuleCondition, RuleValue } from '@colonnade/contracts';
-import { factOf } from '@colonnade/merge';
+import { getInventoryFact } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
-import { type Estate, everyRow } from '../../estate/estate.ts';
+import { type Estate, iterateRows } from '../../estate/estate.ts';
 
 type ValueKind = 'text' | 'a number' | 'other';
 type RuleConditions = { id: string; conditions: readonly RuleCondition[] };
@@ -13,7 +13,7 @@ type RuleConditions = { id: string; conditions: readonly RuleCondition[] };
  * as soon as they have cleared every condition.
  * @param incomingFacts the facts of inventories that are not stored yet
  */
-export async function doubtRules(
+export async function findRuleWarnings(
   store: Pick<Estate['store'], 'listInventories'>,
   rules: readonly RuleConditions[],
   incomingFacts: readonly Value[],
@@ -29,7 +29,7 @@ export async function doubtRules(
   async function* readFacts() {
     yield* incomingFacts;
     // Yield before each page, or the signal's timer could not fire while SQLite is being read.
-    const rows = everyRow(async (page) => {
+    const rows = iterateRows(async (page) => {
       await setImmediate(undefined, { signal });
       return await store.listInventories({}, page);
     });
@@ -38,7 +38,7 @@ export async function doubtRules(
   for await (const facts of unresolvedFields.size === 0 ? [] : readFacts()) {
     hasInventories = true;
     for (const field of unresolvedFields) {
-      const fact = factOf(field, facts as InventoryFacts);
+      const fact = getInventoryFact(field, facts as InventoryFacts);
       if (fact === undefined || fact === null) continue;
       const fieldKinds = new Set([
         ...(kinds.get(field) ?? []),

@@ -1,13 +1,13 @@
 // Previews changes to memberships, by reading the pipeline's outcome.
 import type { CollectionRule, RulePreview } from '@colonnade/contracts';
-import { type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import { getExplicitCollections, type MinionRecord } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
-import { foretellOutcome } from '../../estate/foretell.ts';
-import { ofKind } from '../../estate/pipeline-types.ts';
-import { keyOf } from '../reach.ts';
+import { previewWithWarnings } from '../../estate/foretell.ts';
+import { filterByKind } from '../../estate/pipeline-types.ts';
+import { formatMinionKey } from '../reach.ts';
 import { REGISTRAR } from '../register-minion.ts';
 import { warnIfUnplaced } from '../unplaced.ts';
-import { ruleText } from './rule.ts';
+import { serializeRule } from './rule.ts';
 
 const MAX_LISTED_MINIONS = 100;
 
@@ -21,9 +21,9 @@ export async function previewRule(
   id: string,
   rule: CollectionRule | null,
 ): Promise<RulePreview> {
-  const { outcome, warnings } = await foretellOutcome(estate, author, {
+  const { outcome, warnings } = await previewWithWarnings(estate, author, {
     door: 'rule',
-    mutations: [{ kind: 'collection.rule', id, expect: undefined, rule: ruleText(rule) ?? undefined }],
+    mutations: [{ kind: 'collection.rule', id, expect: undefined, rule: serializeRule(rule) ?? undefined }],
     showsMatches: true,
   });
   const { matches = [] } = outcome;
@@ -31,7 +31,7 @@ export async function previewRule(
     const selected = matches.filter(isWanted);
     return {
       count: selected.length,
-      minions: selected.slice(0, MAX_LISTED_MINIONS).map(({ minion }) => keyOf(minion)),
+      minions: selected.slice(0, MAX_LISTED_MINIONS).map(({ minion }) => formatMinionKey(minion)),
     };
   };
   return {
@@ -55,14 +55,14 @@ export async function previewMemberships(
   desiredCollections: readonly string[] | undefined,
 ): Promise<{ minion: MinionRecord; warnings: string[] }> {
   const before = await estate.store.getMinion(master, id);
-  const explicitCollections = before === undefined ? [] : namedCollections(before);
+  const explicitCollections = before === undefined ? [] : getExplicitCollections(before);
   const record = {
     master,
     id,
     collections: desiredCollections ?? explicitCollections,
     registeredBy: before?.registeredBy ?? author,
   };
-  const { outcome, warnings } = await foretellOutcome(estate, author, {
+  const { outcome, warnings } = await previewWithWarnings(estate, author, {
     door: 'membership',
     mutations: [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }],
     showsEffects: true,
@@ -73,5 +73,5 @@ export async function previewMemberships(
     (before.registeredBy === REGISTRAR && record.collections.join() !== explicitCollections.join())
   )
     warnings.push(...((await warnIfUnplaced(estate.store, record)).warnings ?? []));
-  return { minion: ofKind(outcome.records, 'minion')[0]?.after as MinionRecord, warnings };
+  return { minion: filterByKind(outcome.records, 'minion')[0]?.after as MinionRecord, warnings };
 }

@@ -2,10 +2,10 @@ import type { Clock, CollectionRecord } from '@colonnade/estate-store';
 import { indexCollections } from '../../estate/collection-index.ts';
 import type { Estate } from '../../estate/estate.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
-import { keyOf } from '../reach.ts';
-import { type ById, findWritten, readConcerned } from './candidates.ts';
-import { rulingOf } from './ruling.ts';
-import { isChange, matchRules, settleAll } from './settle.ts';
+import { formatMinionKey } from '../reach.ts';
+import { type CollectionRecordsById, findChangedMinions, readAffectedMinions } from './candidates.ts';
+import { getRuleSet } from './ruling.ts';
+import { changesMemberships, matchRules, reconcileMemberships } from './settle.ts';
 
 /** Long enough for writes that began under the previous rules to finish. */
 const SECOND_PASS_MS = 60_000;
@@ -34,11 +34,11 @@ export function createMembershipRepair(estate: Estate, onRepaired: (changed: num
     if (checksAll || changedRules.size > 0 || isDue) {
       const changedKeys = checksAll
         ? undefined
-        : await findWritten(store, secondPass?.since ?? lastSnapshot?.clock);
+        : await findChangedMinions(store, secondPass?.since ?? lastSnapshot?.clock);
       const keys = changedKeys && [
         ...new Set([...changedKeys, ...(await findOutdatedMinions(store, collections, changedRules))]),
       ];
-      onRepaired(await settleAll(estate, 'pillar-api', keys));
+      onRepaired(await reconcileMemberships(estate, 'pillar-api', keys));
       if (changedRules.size > 0) secondPass = { since: clock, dueAtMs: performance.now() + SECOND_PASS_MS };
       else if (isDue) secondPass = undefined;
     }
@@ -61,7 +61,7 @@ export function createMembershipRepair(estate: Estate, onRepaired: (changed: num
 }
 
 /** Compares ticks, because a rule may have been changed and changed back. */
-function findChangedRules(before: Collections, after: Collections): ById {
+function findChangedRules(before: Collections, after: Collections): CollectionRecordsById {
   if (before === after) return new Map();
   const [earlier, later] = [indexCollections(before).collections, indexCollections(after).collections];
   const withRules = [...before, ...after].filter(({ rule }) => rule !== undefined);
@@ -72,10 +72,11 @@ function findChangedRules(before: Collections, after: Collections): ById {
 async function findOutdatedMinions(
   store: Estate['store'],
   collections: Collections,
-  changedRules: ById,
+  changedRules: CollectionRecordsById,
 ): Promise<string[]> {
   const keys: string[] = [];
-  for await (const candidate of readConcerned(store, changedRules))
-    if (isChange(matchRules(candidate, rulingOf(collections)))) keys.push(keyOf(candidate.minion));
+  for await (const candidate of readAffectedMinions(store, changedRules))
+    if (changesMemberships(matchRules(candidate, getRuleSet(collections))))
+      keys.push(formatMinionKey(candidate.minion));
   return keys;
 }

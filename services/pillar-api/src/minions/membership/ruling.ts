@@ -1,13 +1,13 @@
 import type { CollectionRule } from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
-import { type Candidate, createMatcher } from '@colonnade/merge';
-import { oncePerList } from '../../estate/collection-index.ts';
-import { readRule } from './rule.ts';
+import { createRuleMatcher, type RuleCandidate } from '@colonnade/merge';
+import { memoizeByCollections } from '../../estate/collection-index.ts';
+import { parseRule } from './rule.ts';
 
-export type Ruling = {
+export type RuleSet = {
   hasRules: boolean;
   /** Returns the IDs of the collections whose rule matches, in sorted order. */
-  heldBy(candidate: Candidate): readonly string[];
+  heldBy(candidate: RuleCandidate): readonly string[];
   /** Changes whenever a rule does. */
   mark: string;
 };
@@ -16,13 +16,13 @@ export type Ruling = {
 const parsed = new WeakMap<CollectionRecord, CollectionRule>();
 
 /** The collections must be sorted by ID. */
-export const rulingOf = oncePerList((collections): Ruling => {
+export const getRuleSet = memoizeByCollections((collections): RuleSet => {
   const withRules = collections.filter(({ rule }) => rule !== undefined);
   const rules = withRules.map((collection) => {
-    const rule = parsed.get(collection) ?? readRule(collection.rule ?? '');
+    const rule = parsed.get(collection) ?? parseRule(collection.rule ?? '');
     parsed.set(collection, rule);
     return { id: collection.id, rule };
   });
   const version = withRules.map(({ id, tick }) => `${id}@${tick}`).join();
-  return { hasRules: rules.length > 0, heldBy: createMatcher(rules), mark: version };
+  return { hasRules: rules.length > 0, heldBy: createRuleMatcher(rules), mark: version };
 });

@@ -1,38 +1,38 @@
 import { ColonnadeError, decodeTree, LIMITS, zInventoryFacts } from '@colonnade/contracts';
-import { joinMemberships, type MinionRecord, namedCollections } from '@colonnade/estate-store';
-import { type Candidate, fitRuled } from '@colonnade/merge';
+import { getExplicitCollections, joinMemberships, type MinionRecord } from '@colonnade/estate-store';
+import { limitRuleMemberships, type RuleCandidate } from '@colonnade/merge';
 import { compareCodePoints } from '@colonnade/value';
 import type { Estate } from '../../estate/estate.ts';
-import { minionEvent } from '../../estate/estate-events.ts';
-import { actorNamed, type Outcome } from '../../estate/pipeline-types.ts';
-import { readWithFacts, type WithFacts } from './candidates.ts';
-import { type Ruling, rulingOf } from './ruling.ts';
+import { buildMinionEvent } from '../../estate/estate-events.ts';
+import { type ChangeOutcome, createNamedActor } from '../../estate/pipeline-types.ts';
+import { type MinionWithFacts, readMinionsWithFacts } from './candidates.ts';
+import { getRuleSet, type RuleSet } from './ruling.ts';
 
 type Store = Estate['store'];
-type MembershipUpdate = WithFacts & { collections: readonly string[] };
+type MembershipUpdate = MinionWithFacts & { collections: readonly string[] };
 
 /** The maximum number of attempts when concurrent changes keep interfering. */
 const MAX_ATTEMPTS = 20;
 
 /** Returns the rule-based memberships of a minion that has no explicit ones, sorted by ID. */
-export async function findRuled(
+export async function findRuleMemberships(
   store: Pick<Store, 'listCollections'>,
-  candidate: Candidate,
+  candidate: RuleCandidate,
 ): Promise<readonly string[]> {
-  return fitRuled([], (await readRules(store)).heldBy(candidate));
+  return limitRuleMemberships([], (await readRules(store)).heldBy(candidate));
 }
 
 /**
  * Returns an imported minion's rule-based memberships before its facts are known.
  * @param minion the minion with its new explicit memberships
  */
-export function withJoined(
-  ruleSet: Ruling,
-  minion: Candidate & Pick<MinionRecord, 'collections'>,
+export function computeImportedMemberships(
+  ruleSet: RuleSet,
+  minion: RuleCandidate & Pick<MinionRecord, 'collections'>,
   byRule: readonly string[] = [],
 ): string[] | undefined {
   const matchedIds = [...new Set([...byRule, ...ruleSet.heldBy(minion)])].sort(compareCodePoints);
-  const joined = fitRuled(minion.collections, matchedIds);
+  const joined = limitRuleMemberships(minion.collections, matchedIds);
   return joined.length === 0 ? undefined : joined;
 }
 
@@ -41,7 +41,7 @@ export function withJoined(
  * again after writing, so that the later of two concurrent changes wins.
  * @throws ColonnadeError `conflict` if they keep changing
  */
-export async function settleMinion(
+export async function reconcileMinion(
   estate: Estate,
   master: string,
   id: string,
@@ -59,7 +59,8 @@ export async function settleMinion(
       { minion, facts: inventory && decodeTree(zInventoryFacts, inventory.facts) },
       ruleSet,
     );
-    if (!isChange(matched) || (await tryWrite(estate, [matched], author))) reconciledVersion = currentVersion;
+    if (!changesMemberships(matched) || (await tryWrite(estate, [matched], author)))
+      reconciledVersion = currentVersion;
   }
   throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
 }
@@ -70,7 +71,11 @@ export async function settleMinion(
  * @returns the number of minions changed
  * @throws ColonnadeError `conflict`
  */
-export async function settleAll(estate: Estate, author: string, keys?: readonly string[]): Promise<number> {
+export async function reconcileMemberships(
+  estate: Estate,
+  author: string,
+  keys?: readonly string[],
+): Promise<number> {
   let changed = 0;
   for (let i = 0; i < MAX_ATTEMPTS; i++) {
     const changes = await findChanges(estate.store, keys);
@@ -81,7 +86,7 @@ export async function settleAll(estate: Estate, author: string, keys?: readonly 
       if (await tryWrite(estate, batch, author)) changed += batch.length;
       else
         for (const change of batch)
-          await settleMinion(estate, change.minion.master, change.minion.id, author);
+          await reconcileMinion(estate, change.minion.master, change.minion.id, author);
     }
   }
   throw new ColonnadeError('conflict', 'rule-based memberships kept changing; try again');
@@ -90,29 +95,34 @@ export async function settleAll(estate: Estate, author: string, keys?: readonly 
 async function findChanges(store: Store, keys: readonly string[] | undefined): Promise<MembershipUpdate[]> {
   const ruleSet = await readRules(store);
   const changes: MembershipUpdate[] = [];
-  for await (const page of readWithFacts(
+  for await (const page of readMinionsWithFacts(
     store,
     keys,
     ({ byRule }) => ruleSet.hasRules || byRule !== undefined,
   ))
-    changes.push(...page.map((candidate) => matchRules(candidate, ruleSet)).filter(isChange));
+    changes.push(...page.map((candidate) => matchRules(candidate, ruleSet)).filter(changesMemberships));
   return changes;
 }
 
-async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling> {
-  return rulingOf(await store.listCollections());
+async function readRules(store: Pick<Store, 'listCollections'>): Promise<RuleSet> {
+  return getRuleSet(await store.listCollections());
 }
 
 /** Returns the rule-based memberships that a minion should have. `held` also has the matches that it can't use. */
 export function matchRules(
-  { minion, facts }: WithFacts,
-  ruleSet: Ruling,
+  { minion, facts }: MinionWithFacts,
+  ruleSet: RuleSet,
 ): MembershipUpdate & { held: readonly string[] } {
   const matchedIds = ruleSet.heldBy({ master: minion.master, id: minion.id, facts });
-  return { minion, facts, held: matchedIds, collections: fitRuled(namedCollections(minion), matchedIds) };
+  return {
+    minion,
+    facts,
+    held: matchedIds,
+    collections: limitRuleMemberships(getExplicitCollections(minion), matchedIds),
+  };
 }
 
-export function isChange({ minion, collections }: MembershipUpdate): boolean {
+export function changesMemberships({ minion, collections }: MembershipUpdate): boolean {
   return collections.join() !== (minion.byRule ?? []).join();
 }
 
@@ -120,19 +130,19 @@ export function isChange({ minion, collections }: MembershipUpdate): boolean {
  * Builds the write that sets rule-based memberships. A tick of 0 means that the minion is written earlier in the same
  * change.
  */
-export function writeRuled(changes: readonly MembershipUpdate[]): Outcome['ruled'] {
+export function buildMembershipWrite(changes: readonly MembershipUpdate[]): ChangeOutcome['ruled'] {
   return {
     records: changes.map(({ minion: before, collections }) => {
       const { byRule: _, ...rest } = before;
-      const after = { ...rest, ...joinMemberships(namedCollections(before), collections) };
+      const after = { ...rest, ...joinMemberships(getExplicitCollections(before), collections) };
       return { kind: 'minion', id: before.id, master: before.master, before, after };
     }),
     mutations: changes.map(({ minion: { master, id, tick }, collections }) => {
       return { kind: 'minion.ruled', master, id, expect: tick || undefined, collections };
     }),
     events: changes.map(({ minion, facts, collections }) => {
-      const updatedMinion = { ...minion, collections: [...collections, ...namedCollections(minion)] };
-      return minionEvent('minion.updated', updatedMinion, facts);
+      const updatedMinion = { ...minion, collections: [...collections, ...getExplicitCollections(minion)] };
+      return buildMinionEvent('minion.updated', updatedMinion, facts);
     }),
   };
 }
@@ -145,16 +155,20 @@ async function tryWrite(
 ): Promise<boolean> {
   try {
     // The write that changed the rule or inventory has already passed the guard.
-    await estate.submit({ door: 'automatic', actor: actorNamed(author), ...writeRuled(changes) });
+    await estate.submit({
+      door: 'automatic',
+      actor: createNamedActor(author),
+      ...buildMembershipWrite(changes),
+    });
     return true;
   } catch (error) {
-    if (!isOutdated(error)) throw error;
+    if (!isOutdatedError(error)) throw error;
     return false;
   }
 }
 
 /** Whether a write may have failed because a minion or collection was changed or deleted after it was read. */
-export function isOutdated(error: unknown): boolean {
+export function isOutdatedError(error: unknown): boolean {
   return (
     error instanceof ColonnadeError &&
     ['precondition_failed', 'not_found', 'unprocessable'].includes(error.code)

@@ -5,7 +5,7 @@ import { ColonnadeError, hooksGenerate, hooksProgress } from '@colonnade/contrac
 import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../../test/support/temp.ts';
 import { watchEvidence } from './evidence.ts';
-import { noteMinions } from './record.ts';
+import { recordMinionEvidence } from './record.ts';
 
 test('states are trusted only while generations run and report, and a lost report is asked for once', async () => {
   await using dir = await tempDir('evidence');
@@ -36,7 +36,7 @@ test('states are trusted only while generations run and report, and a lost repor
   );
   assert.deepEqual([await refreshWith({ isRefused: true }), runner.asked], ['nats', 1]);
   assert.deepEqual([await refreshWith({ isRefused: false }), runner.asked], ['unreported', 2]);
-  await noteMinions(store, { generation: { id: 'g1', verdicts: [], end: {} } });
+  await recordMinionEvidence(store, { generation: { id: 'g1', verdicts: [], end: {} } });
   assert.equal(await refreshWith({ isDue: true }), undefined);
   assert.equal(await refreshWith({ nowMs: 200_000 }), 'overdue');
   assert.equal(await refreshWith({ isDue: false }), undefined);

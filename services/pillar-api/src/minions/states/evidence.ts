@@ -9,7 +9,7 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { noteMinions, readClock } from './record.ts';
+import { readClock, recordMinionEvidence } from './record.ts';
 
 /**
  * Why no minion can be called current or behind. `older`: these services run in a release that doesn't report. `absent`:
@@ -17,7 +17,7 @@ import { noteMinions, readClock } from './record.ts';
  * generation that doesn't come. `unreported`: a generation's report is missing. `nats` and `role`: NATS's
  * configuration or MongoDB's role is still that of an earlier release.
  */
-export type Gap =
+export type EvidenceGap =
   | { kind: 'older'; services: readonly string[] }
   | { kind: 'absent' | 'failed' | 'nats' | 'role' }
   | { kind: 'overdue' | 'unreported'; forMs: number };
@@ -25,7 +25,7 @@ export type Gap =
 /** Watches whether the stored states of minions can be trusted. */
 export type StateEvidence = {
   /** Returns the result of the last `look`. */
-  gap(): Gap | undefined;
+  gap(): EvidenceGap | undefined;
   /** Listing the services takes a second, so this returns early if `signal` is aborted. An outage counts as a gap. */
   look(signal: AbortSignal): Promise<void>;
 };
@@ -49,12 +49,12 @@ export function watchEvidence({
   isRefused,
   nowMs = () => performance.now(),
 }: Deps): StateEvidence {
-  let gap: Gap | undefined = { kind: 'absent' };
+  let gap: EvidenceGap | undefined = { kind: 'absent' };
   /** Since when changes have waited while no generation ran, and the last generation at that time. */
   let waiting: { last: string | null; sinceMs: number } | undefined;
   let unreported: { sinceMs: number; askedMs?: number } | undefined;
 
-  async function findGap(): Promise<Gap | undefined> {
+  async function findGap(): Promise<EvidenceGap | undefined> {
     const canKeep = (await store.canKeepEvidence?.()) ?? true;
     const services = await bus.listServices();
     if (!canKeep || isRefused()) {
@@ -85,7 +85,7 @@ export function watchEvidence({
     return undefined;
   }
 
-  async function requestFullReport(isRunning: boolean): Promise<Gap> {
+  async function requestFullReport(isRunning: boolean): Promise<EvidenceGap> {
     unreported ??= { sinceMs: nowMs() };
     const { sinceMs, askedMs = Number.NEGATIVE_INFINITY } = unreported;
     // The running generation may be the one that was asked for, and can take minutes in a large estate.
@@ -101,7 +101,7 @@ export function watchEvidence({
   return {
     gap: () => gap,
     async look(signal) {
-      const stopped = Promise.withResolvers<Gap>();
+      const stopped = Promise.withResolvers<EvidenceGap>();
       using _listener = addAbortListener(signal, () => stopped.resolve({ kind: 'absent' }));
       try {
         gap = await Promise.race([findGap(), stopped.promise]);
@@ -122,6 +122,6 @@ async function recordNewMasters(store: EstateStore): Promise<string> {
   const ids = (await store.listMasters()).map(({ id }) => id);
   const reports = await store.getMasterReports(incarnation, ids);
   const masters = ids.filter((_, index) => reports[index] === undefined).map((id) => ({ id }));
-  if (masters.length > 0) await noteMinions(store, { masters });
+  if (masters.length > 0) await recordMinionEvidence(store, { masters });
   return incarnation;
 }

@@ -1,6 +1,6 @@
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, hooksGeneration, isFromFuture, startCall } from '@colonnade/contracts';
-import { type EstateStore, findLacking, type MinionStateRow } from '@colonnade/estate-store';
+import { type EstateStore, findMissingGeneration, type MinionStateRow } from '@colonnade/estate-store';
 
 type LostRefreshQuery = { incarnation: string; master: string; after?: string | undefined; beforeMs: number };
 
@@ -62,4 +62,4 @@ export function watchRefreshes({
   };
 }
 
-const getMissingGeneration = (row: MinionStateRow): string => findLacking(row) ?? '';
+const getMissingGeneration = (row: MinionStateRow): string => findMissingGeneration(row) ?? '';

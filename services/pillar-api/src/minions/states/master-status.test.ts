@@ -2,19 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
 import { ColonnadeError, type MasterStatus } from '@colonnade/contracts';
-import { openSqliteStore, readHosts } from '@colonnade/estate-store';
+import { openSqliteStore, parseMasterHosts } from '@colonnade/estate-store';
 import {
   putMaster,
   putMinion,
   writeTick,
 } from '../../../../../packages/estate-store/test/adapter-suite/harness.ts';
 import { tempDir } from '../../../../../test/support/temp.ts';
-import type { Seen } from '../../health/evidence.ts';
-import { unlistedKeys } from '../../health/unlisted-keys.ts';
+import type { HealthEvidence } from '../../health/evidence.ts';
+import { unlistedKeysCheck } from '../../health/unlisted-keys.ts';
 import { watchRefreshes } from './lost-refreshes.ts';
-import { answerStatus } from './master-status.ts';
-import { noteMinions, readClock } from './record.ts';
-import { findSilence, type Hearing, watchSilence } from './silence.ts';
+import { handleMasterStatus } from './master-status.ts';
+import { readClock, recordMinionEvidence } from './record.ts';
+import { findSilentSinceMs, type ReportReception, watchSilence } from './silence.ts';
 
 const MINUTE_MS = 60_000;
 const master = 'm1';
@@ -30,7 +30,11 @@ async function start(ids: readonly string[] = ['web']) {
   const report = (status: Partial<MasterStatus>, reply: object = {}) => {
     const request = async () => (reply instanceof Error ? Promise.reject(reply) : reply);
     const findLost = watchRefreshes({ store, bus: { request } as unknown as Bus });
-    return answerStatus({ store, findLost }, { master, host: 'a', at_ms: Date.now(), ...status }, clock);
+    return handleMasterStatus(
+      { store, findLost },
+      { master, host: 'a', at_ms: Date.now(), ...status },
+      clock,
+    );
   };
   const readRow = async (id: string) => (await store.getMinionStates(clock.incarnation, [{ master, id }]))[0];
   const readMaster = async () => (await store.getMasterReports(clock.incarnation, [master]))[0];
@@ -53,7 +57,7 @@ test('a refresh is repeated only if its hook queued every minion, and long lists
     compiled: { digest: 'new', clock: 9 },
     is_rejected: false,
   }));
-  await noteMinions(world.store, {
+  await recordMinionEvidence(world.store, {
     outcomes: ids.map((id) => ({ master, id, at_ms: 1, clock: 0 })),
     generation: { id: new Date(Date.now() - 11 * MINUTE_MS).toISOString(), verdicts },
   });
@@ -83,12 +87,12 @@ test("a reported failure replaces neither a merger's own reason nor a later succ
     return (await world.rowOf('web'))?.reason;
   };
   const outcome = { master, id: 'web', at_ms: nowMs - 100_000 };
-  await noteMinions(world.store, {
+  await recordMinionEvidence(world.store, {
     outcomes: [{ ...outcome, fault: 'data', code: 'internal', reason: 'exact' }],
   });
   assert.deepEqual([await fail('internal', 99_000), await fail('internal', 500)], ['exact', 'exact']);
   assert.equal(await fail('timeout', 500), "the master's host a got no reply in time");
-  await noteMinions(world.store, { outcomes: [{ ...outcome, at_ms: nowMs, clock: 1 }] });
+  await recordMinionEvidence(world.store, { outcomes: [{ ...outcome, at_ms: nowMs, clock: 1 }] });
   assert.equal(await fail('timeout', 500), undefined);
 });
 
@@ -100,7 +104,7 @@ test('a minion that is still served after its key was deleted does not become go
     return (await world.rowOf('web'))?.goneAtMs;
   };
   assert.deepEqual([await readGoneAfter(1, 'web'), await readGoneAfter(2, 'other')], [undefined, 2]);
-  await noteMinions(store, { outcomes: [{ master, id: 'web', at_ms: 3, clock: 1 }] });
+  await recordMinionEvidence(store, { outcomes: [{ master, id: 'web', at_ms: 3, clock: 1 }] });
   assert.equal(await readGoneAfter(4, 'other'), undefined);
   assert.deepEqual([await readGoneAfter(5, 'web'), await readGoneAfter(6, 'other')], [undefined, 6]);
 });
@@ -111,12 +115,12 @@ test('silence counts only while Colonnade can listen, and a working master forge
   await world.report({ summary });
   let markSilentHosts = watchSilence({ store });
   let nowMs = Date.now();
-  const isSilentAfter = async (minutes: number, reception: Hearing = 'yes') => {
+  const isSilentAfter = async (minutes: number, reception: ReportReception = 'yes') => {
     for (let i = 0; i < minutes; i++) {
       nowMs += MINUTE_MS;
       await markSilentHosts(reception, nowMs);
     }
-    return findSilence(await world.readMaster(), nowMs) !== undefined;
+    return findSilentSinceMs(await world.readMaster(), nowMs) !== undefined;
   };
   assert.deepEqual([await isSilentAfter(20, 'no'), await isSilentAfter(4)], [false, false]);
   nowMs += 60 * MINUTE_MS;
@@ -131,7 +135,7 @@ test('silence counts only while Colonnade can listen, and a working master forge
   assert.deepEqual([await isSilentAfter(1), await isSilentAfter(9)], [true, true]);
   await store.noteMinions({ clock, nowMs, masters: [{ id: master, servedAtMs: nowMs }] });
   assert.equal(await isSilentAfter(1), false);
-  assert.deepEqual(readHosts(await world.readMaster()).hosts, []);
+  assert.deepEqual(parseMasterHosts(await world.readMaster()).hosts, []);
 });
 
 test('a master without keys gets a warning only while it has minions', async () => {
@@ -140,8 +144,8 @@ test('a master without keys gets a warning only while it has minions', async () 
   await store.noteMinions({ clock, nowMs: 1, masters: [{ id: master, servedAtMs: 1 }] });
   await world.report({ summary: { ...summary, keys_fault: 'there are no accepted keys' } });
   const fleet = { masters: [master], reports: [await world.readMaster()] };
-  const evidence = { store, fleet } as unknown as Seen;
-  assert.deepEqual(await unlistedKeys.run(evidence), []);
+  const evidence = { store, fleet } as unknown as HealthEvidence;
+  assert.deepEqual(await unlistedKeysCheck.run(evidence), []);
   await writeTick(store, putMinion(master, 'web'));
-  assert.match(JSON.stringify(await unlistedKeys.run(evidence)), /colonnade minion delete m1 ID/u);
+  assert.match(JSON.stringify(await unlistedKeysCheck.run(evidence)), /colonnade minion delete m1 ID/u);
 });

@@ -9,7 +9,7 @@ const REFRESH_LOST_AFTER_MS = 600_000;
 const MAX_COMPARED_MINIONS = 1000;
 
 /** Stores one message of a master's report, and returns the reply. @throws ColonnadeError `unavailable` */
-export async function answerStatus(
+export async function handleMasterStatus(
   { store, findLost }: { store: EstateStore; findLost: FindLostRefreshes },
   status: MasterStatus,
   clock: Clock,

@@ -1,10 +1,10 @@
-import { type Bus, type Route, route } from '@colonnade/bus';
-import { clipText, estateNoteOutcomes, estateNoteVerdicts, zMinionPath } from '@colonnade/contracts';
-import type { EstateStore, MinionNotes } from '@colonnade/estate-store';
-import { requireSender } from '../../auth/rights.ts';
-import type { Refusal } from '../../http/refusal.ts';
+import { type Bus, createRoute, type Route } from '@colonnade/bus';
+import { clipText, estateRecordOutcomes, estateRecordVerdicts, zMinionPath } from '@colonnade/contracts';
+import type { EstateStore, MinionEvidence } from '@colonnade/estate-store';
+import { requireInventorySender } from '../../auth/rights.ts';
+import type { RequestRefusal } from '../../http/refusal.ts';
 import { watchRefreshes } from './lost-refreshes.ts';
-import { answerStatus } from './master-status.ts';
+import { handleMasterStatus } from './master-status.ts';
 
 const MAX_REASON_CHARS = 2048;
 
@@ -16,9 +16,9 @@ export async function readClock(store: Pick<EstateStore, 'snapshot'>) {
 }
 
 /** @throws ColonnadeError `unavailable` */
-export async function noteMinions(
+export async function recordMinionEvidence(
   store: Pick<EstateStore, 'snapshot' | 'noteMinions'>,
-  notes: Omit<MinionNotes, 'clock' | 'nowMs'>,
+  notes: Omit<MinionEvidence, 'clock' | 'nowMs'>,
 ): Promise<void> {
   await store.noteMinions({ ...notes, clock: await readClock(store), nowMs: Date.now() });
 }
@@ -27,15 +27,15 @@ export async function noteMinions(
 export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): readonly Route[] {
   const findLost = watchRefreshes({ store, bus });
   return [
-    route(estateNoteOutcomes, async ({ outcomes, served, status }) => {
+    createRoute(estateRecordOutcomes, async ({ outcomes, served, status }) => {
       if (status !== undefined)
-        return await answerStatus({ store, findLost }, status, await readClock(store));
+        return await handleMasterStatus({ store, findLost }, status, await readClock(store));
       const masters = served.map(({ master, at_ms }) => ({ id: master, servedAtMs: at_ms }));
-      await noteMinions(store, { outcomes, masters });
+      await recordMinionEvidence(store, { outcomes, masters });
       return {};
     }),
-    route(estateNoteVerdicts, async ({ generation: id, verdicts, end }) => {
-      await noteMinions(store, { generation: { id, verdicts, end } });
+    createRoute(estateRecordVerdicts, async ({ generation: id, verdicts, end }) => {
+      await recordMinionEvidence(store, { generation: { id, verdicts, end } });
       return {};
     }),
   ].map((reportRoute) => ({ ...reportRoute, mayBeRefused: true }));
@@ -46,22 +46,22 @@ export function reportRoutes(store: EstateStore, bus: Pick<Bus, 'request'>): rea
  * Only a sender who may send this minion's inventory can affect its state.
  * @throws ColonnadeError `unavailable`
  */
-export async function noteRefusedInventory(
+export async function recordRefusedInventory(
   store: Pick<EstateStore, 'snapshot' | 'noteMinions'>,
-  { principal, error, body }: Refusal,
+  { principal, error, body }: RequestRefusal,
 ) {
   const at_ms = Date.now();
   const minion = parseMinion(body);
   if (minion === undefined) return;
   const { master, id } = minion;
-  const isAllowed = await requireSender(principal, master, id).then(
+  const isAllowed = await requireInventorySender(principal, master, id).then(
     () => true,
     () => false,
   );
   if (!isAllowed) return;
   const reason = clipText(`its inventory was refused: ${error.message.toWellFormed()}`, MAX_REASON_CHARS);
   const fault = error.retryable ? 'passing' : 'refusal';
-  await noteMinions(store, { outcomes: [{ master, id, at_ms, fault, code: error.code, reason }] });
+  await recordMinionEvidence(store, { outcomes: [{ master, id, at_ms, fault, code: error.code, reason }] });
 }
 
 function parseMinion(body: string): { master: string; id: string } | undefined {

@@ -1,6 +1,6 @@
 import {
   type MasterStatus,
-  type MinionFault,
+  type MinionFailureKind,
   type MinionOutcome,
   type StatusSummary,
   zMinionId,
@@ -10,7 +10,7 @@ import type { EstateStore, MinionStateRow } from '@colonnade/estate-store';
 type ReportedFailure = StatusSummary['failures'][number];
 
 /** The causes that Colonnade usually cannot see for itself. Each text follows the name of the master's host. */
-const CAUSES: ReadonlyMap<string, readonly [MinionFault, string]> = new Map([
+const CAUSES: ReadonlyMap<string, readonly [MinionFailureKind, string]> = new Map([
   ['no_merger', ['passing', 'found no merger running']],
   ['redis_unavailable', ['passing', 'could not use Redis']],
   ['timeout', ['passing', 'got no reply in time']],

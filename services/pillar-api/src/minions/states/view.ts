@@ -1,7 +1,7 @@
 import { setImmediate as yieldTurn } from 'node:timers/promises';
 import { LIMITS, type MinionStateName, type MinionStatus } from '@colonnade/contracts';
 import {
-  findLacking,
+  findMissingGeneration,
   type MinionFilter,
   type MinionRecord,
   type MinionStateRow,
@@ -9,16 +9,16 @@ import {
   type ReportRow,
 } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
-import { viewTime } from '../../estate/view-fields.ts';
+import { toIsoTime } from '../../estate/view-fields.ts';
 import type { StateEvidence } from './evidence.ts';
-import { findSilence, lastHeardMs } from './silence.ts';
+import { findSilentSinceMs, getLastContactMs } from './silence.ts';
 
-export type StatusParts = {
+export type MinionStatusDeps = {
   estate: Pick<Estate, 'store' | 'incarnation'>;
   evidence: Pick<StateEvidence, 'gap'>;
   config: { masterSilenceS: number };
 };
-export type WithStatus = MinionRecord & { status: MinionStatus; unseenSinceMs: number | undefined };
+export type MinionWithStatus = MinionRecord & { status: MinionStatus; unseenSinceMs: number | undefined };
 
 /** The query parameters that select minions by their status. */
 export type StatusQuery = {
@@ -31,14 +31,14 @@ const MAX_PAGES = 40;
 const NEW_MINION_GRACE_MS = 3_600_000;
 
 /** Bad news needs no further evidence, but `current` and `behind` hold only if no report is missing. */
-export function shownState(state: MinionStateName, hasGap: boolean): MinionStateName {
+export function toDisplayState(state: MinionStateName, hasGap: boolean): MinionStateName {
   return hasGap && (state === 'current' || state === 'behind') ? 'unknown' : state;
 }
 
-export async function addStatus(
-  { estate, evidence, config }: StatusParts,
+export async function addMinionStatus(
+  { estate, evidence, config }: MinionStatusDeps,
   minions: readonly MinionRecord[],
-): Promise<WithStatus[]> {
+): Promise<MinionWithStatus[]> {
   const incarnation = await estate.incarnation();
   const ids = [...new Set(minions.map(({ master }) => master))];
   const [rows, reports] = await Promise.all([
@@ -59,7 +59,7 @@ export async function addStatus(
       unseenSinceMs !== undefined &&
       (askedAtMs !== undefined || Date.now() - unseenSinceMs > NEW_MINION_GRACE_MS)
     )
-      status.unseen_since = viewTime(unseenSinceMs);
+      status.unseen_since = toIsoTime(unseenSinceMs);
     return { ...minion, status, unseenSinceMs };
   });
 }
@@ -67,8 +67,8 @@ export async function addStatus(
 /** A master that has never reported may just be idle, so its silence doesn't change its minions' states. */
 function getMasterActivity(report: ReportRow | undefined, silenceS: number) {
   if (report === undefined) return undefined;
-  const [nowMs, lastContactMs] = [Date.now(), lastHeardMs(report)];
-  const hasStopped = findSilence(report, nowMs) !== undefined;
+  const [nowMs, lastContactMs] = [Date.now(), getLastContactMs(report)];
+  const hasStopped = findSilentSinceMs(report, nowMs) !== undefined;
   const isIdle = silenceS > 0 && nowMs - lastContactMs > 1000 * silenceS;
   return {
     hasStopped,
@@ -82,9 +82,9 @@ function toLifecycleFields(
   master: ReturnType<typeof getMasterActivity>,
 ): Omit<MinionStatus, 'state'> {
   return {
-    ...(row?.goneAtMs !== undefined && { key_gone_since: viewTime(row.goneAtMs) }),
-    ...(row?.rekeyedAtMs !== undefined && { key_changed_at: viewTime(row.rekeyedAtMs) }),
-    ...(master?.silentSinceMs !== undefined && { master_silent_since: viewTime(master.silentSinceMs) }),
+    ...(row?.goneAtMs !== undefined && { key_gone_since: toIsoTime(row.goneAtMs) }),
+    ...(row?.rekeyedAtMs !== undefined && { key_changed_at: toIsoTime(row.rekeyedAtMs) }),
+    ...(master?.silentSinceMs !== undefined && { master_silent_since: toIsoTime(master.silentSinceMs) }),
   };
 }
 
@@ -101,20 +101,20 @@ function buildStatusFilters({ state, gone, gone_s, rekeyed, unseen_s }: StatusQu
 }
 
 /** Lists the minions whose status matches `query`. A short or empty page is not necessarily the last. */
-export async function listWithStatus(
-  deps: StatusParts,
+export async function listMinionsWithStatus(
+  deps: MinionStatusDeps,
   { query, ...filter }: MinionFilter & { query: StatusQuery },
   { after, limit }: { after: string | undefined; limit: number },
-): Promise<Page<WithStatus>> {
+): Promise<Page<MinionWithStatus>> {
   const filters = buildStatusFilters(query);
-  const matches: WithStatus[] = [];
+  const matches: MinionWithStatus[] = [];
   let next = after;
   for (let pages = 0; pages < MAX_PAGES; pages++) {
     const page = await deps.estate.store.listMinions(filter, {
       after: next,
       limit: filters.length === 0 ? limit : LIMITS.pageRows,
     });
-    const rows = await addStatus(deps, page.rows);
+    const rows = await addMinionStatus(deps, page.rows);
     if (filters.length === 0) return { rows, next: page.next };
     matches.push(
       ...rows.filter(({ status, unseenSinceMs = Date.now() }) =>
@@ -133,7 +133,7 @@ export async function listWithStatus(
 }
 
 /** A cause can name any pillar of the merge, which a scoped role may not be allowed to see. */
-export function withoutCause(status: MinionStatus): MinionStatus {
+export function redactErrorCause(status: MinionStatus): MinionStatus {
   if (status.error === undefined) return status;
   const message = 'only a role for the whole estate can see the cause';
   return { ...status, error: { code: status.error.code, message } };
@@ -142,12 +142,12 @@ export function withoutCause(status: MinionStatus): MinionStatus {
 function toStatusView(row: MinionStateRow | undefined, hasGap: boolean): MinionStatus {
   if (row === undefined) return { state: 'unknown' };
   const { askedAtMs, servedAtMs, pillarenv, code, reason = '', rejectedGeneration } = row;
-  const missingGeneration = findLacking(row);
+  const missingGeneration = findMissingGeneration(row);
   return {
-    state: shownState(row.state, hasGap),
-    ...(askedAtMs !== undefined && { last_request_at: viewTime(askedAtMs) }),
+    state: toDisplayState(row.state, hasGap),
+    ...(askedAtMs !== undefined && { last_request_at: toIsoTime(askedAtMs) }),
     ...(pillarenv !== undefined && { last_pillarenv: pillarenv }),
-    ...(servedAtMs !== undefined && { last_served_at: viewTime(servedAtMs) }),
+    ...(servedAtMs !== undefined && { last_served_at: toIsoTime(servedAtMs) }),
     ...(code !== undefined && { error: { code, message: reason } }),
     ...(missingGeneration !== undefined && { lacks_generation: missingGeneration }),
     ...(rejectedGeneration !== undefined && { rejected_by_generation: rejectedGeneration }),

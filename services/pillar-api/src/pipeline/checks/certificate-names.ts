@@ -1,25 +1,27 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
-import { readChange } from '../../effects/read-change.ts';
+import { readEstateDiff } from '../../effects/read-change.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
-import { ofKind } from '../../estate/pipeline-types.ts';
-import { type Claim, findTakenNames } from '../../generated/protected-names.ts';
-import { certificatesIn } from '../../generated/slots.ts';
+import { filterByKind } from '../../estate/pipeline-types.ts';
+import { type CertificateClaim, findTakenNames } from '../../generated/protected-names.ts';
+import { listCertificateRecipes } from '../../generated/slots.ts';
 import { movesMinions } from '../records.ts';
-import type { Check } from './check.ts';
-import { findGains } from './recipes.ts';
+import type { ChangeCheck } from './check.ts';
+import { findRecipeGains } from './recipes.ts';
 
 /**
  * Finds a minion that would gain a certificate with the name of a protected minion. Nothing waives this check, because
  * the change does not touch the protected minion, so no approver would see it.
  */
-export const certificateNames: Check = {
+export const certificateNameCheck: ChangeCheck = {
   name: 'certificateNames',
   finds: "a certificate with a protected minion's name",
   reads: 'minions',
   async run({ store }, { mutations, records }) {
-    const writesRecipe = ofKind(records, 'pillar').some(({ after }) => certificatesIn(after).length > 0);
+    const writesRecipe = filterByKind(records, 'pillar').some(
+      ({ after }) => listCertificateRecipes(after).length > 0,
+    );
     if (!writesRecipe && !(movesMinions(records) && (await hasOutlines(store)))) return [];
     const protections = await store.listProtections();
     if (protections.length === 0) return [];
@@ -34,9 +36,9 @@ export const certificateNames: Check = {
 
 async function findClaims(store: Estate['store'], mutations: readonly Mutation[]) {
   await using view = await store.openView();
-  const change = await readChange(view, mutations);
-  const claims: Claim[] = [];
-  for await (const { minion, gained } of findGains(view, change, certificatesIn))
+  const change = await readEstateDiff(view, mutations);
+  const claims: CertificateClaim[] = [];
+  for await (const { minion, gained } of findRecipeGains(view, change, listCertificateRecipes))
     for (const source of gained) claims.push({ minion, source });
   return { claims, collections: change.fleets[1], changed: change.minions[1] };
 }

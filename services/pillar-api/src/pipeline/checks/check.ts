@@ -1,14 +1,19 @@
-import type { Scope } from '@colonnade/contracts';
+import type { RoleScope } from '@colonnade/contracts';
 import type { Principal } from '../../auth/authenticate.ts';
-import type { OwnNames } from '../../effects/describe.ts';
+import type { VisiblePillarNames } from '../../effects/describe.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
 import type { Estate } from '../../estate/estate.ts';
-import { type Change, type Fault, type Outcome, ofKind } from '../../estate/pipeline-types.ts';
+import {
+  type ChangeOutcome,
+  type ChangeProblem,
+  type ChangeRequest,
+  filterByKind,
+} from '../../estate/pipeline-types.ts';
 import type { Kms } from '../../kms/kms.ts';
-import type { Schemas } from '../../schemas/schemas.ts';
+import type { SchemaEngine } from '../../schemas/schemas.ts';
 
 /** One entry of list.ts. It applies at every door, unless doors.ts makes an exception. */
-export type Check = {
+export type ChangeCheck = {
   name: string;
   /** The manual's name for the problem that the check finds. */
   finds: string;
@@ -18,22 +23,22 @@ export type Check = {
    */
   reads: 'records' | 'minions';
   /** @throws ColonnadeError to end the request at once, even if it is a preview */
-  run(deps: CheckParts, subject: Subject): Promise<readonly Finding[]>;
+  run(deps: ChangeCheckDeps, subject: CheckSubject): Promise<readonly ChangeFinding[]>;
 };
 
-export type CheckParts = {
+export type ChangeCheckDeps = {
   store: Estate['store'];
   references: ReferenceCache;
-  schemas: Pick<Schemas, 'check' | 'faultsOf'>;
+  schemas: Pick<SchemaEngine, 'check' | 'faultsOf'>;
   kms: Pick<Kms, 'listAuthorities'>;
-  checkSyntax(records: Outcome['records']): Promise<void>;
+  checkSyntax(records: ChangeOutcome['records']): Promise<void>;
   /** The roles that the settings give to groups and CI jobs. */
-  listSignInRoles(): readonly (Scope & { holder: string })[];
+  listSignInRoles(): readonly (RoleScope & { holder: string })[];
 };
 
-export type Subject = Pick<Change, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
+export type CheckSubject = Pick<ChangeRequest, 'door' | 'actor' | 'bulk' | 'proposal' | 'showsEffects'> & {
   signal?: AbortSignal | undefined;
-} & Pick<Outcome, 'records' | 'mutations' | 'effects'> & {
+} & Pick<ChangeOutcome, 'records' | 'mutations' | 'effects'> & {
     /** The caller whose rights the change needs. Undefined for jobs and stored proposals. */
     principal: Principal | undefined;
     /** Finds pillars as they will be after the change. An import or an apply finds the stored ones. */
@@ -41,14 +46,14 @@ export type Subject = Pick<Change, 'door' | 'actor' | 'bulk' | 'proposal' | 'sho
   };
 
 /** A finding with an `error` refuses the change. One without it is a warning, which may name its pillar. */
-export type Finding = Pick<Fault, 'detail'> &
-  Partial<Pick<Fault, 'error'> & { pillarenv: string; name: string }>;
+export type ChangeFinding = Pick<ChangeProblem, 'detail'> &
+  Partial<Pick<ChangeProblem, 'error'> & { pillarenv: string; name: string }>;
 
 /** Limits what a message tells a caller with scoped roles. A repository's plan shows its effects anyway. */
-export function ownNamesOf({ actor, bulk, records }: Subject): OwnNames {
+export function getVisibleNames({ actor, bulk, records }: CheckSubject): VisiblePillarNames {
   const readsAll = actor.request?.principal.access.whole.has('estate:read') ?? true;
   if (readsAll || bulk !== undefined) return undefined;
-  return ofKind(records, 'pillar').flatMap(({ before, after }) =>
+  return filterByKind(records, 'pillar').flatMap(({ before, after }) =>
     [before?.name ?? [], after?.name ?? []].flat(),
   );
 }

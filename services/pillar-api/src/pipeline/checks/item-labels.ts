@@ -1,7 +1,7 @@
 // An item's label is the plain field that tells it from the other items of its list, such as `name: ann`.
 import { hash } from 'node:crypto';
-import { canonicalText, isMapping, keysOf, type Value } from '@colonnade/value';
-import { markersIn, memberOf, recipeOf, type Tag, tagOf } from '@colonnade/value/outline';
+import { isMapping, orderedKeys, stringifyCanonical, type Value } from '@colonnade/value';
+import { getMarkerTag, getMember, getRecipe, listMarkers, type MarkerTag } from '@colonnade/value/outline';
 
 /** A plain field with its value, or a key that holds a mapping or a list. `nameKey` is set for one of `NAME_KEYS`. */
 type Trait = { id: string; nameKey?: string | undefined };
@@ -10,10 +10,15 @@ type LabelMatch = { at: number; nameKey: string | undefined };
 /** These keys are tried first, and then the others in the order in which they are written. */
 export const NAME_KEYS: readonly string[] = ['name', 'id', 'user', 'username', 'path'];
 
-const SECRET_TAGS: readonly (Tag | undefined)[] = ['!sealed', '!generate', '!secret-ref', '!secret-text'];
+const SECRET_TAGS: readonly (MarkerTag | undefined)[] = [
+  '!sealed',
+  '!generate',
+  '!secret-ref',
+  '!secret-text',
+];
 
 export function isSecretField(value: Value): boolean {
-  return SECRET_TAGS.includes(tagOf(value));
+  return SECRET_TAGS.includes(getMarkerTag(value));
 }
 
 /**
@@ -46,28 +51,28 @@ export function createLabelMatcher(
 
 /** @param path a hash, so that a long key is not repeated for every field below it */
 function* iterateTraits(value: Value, path = ''): Generator<Trait> {
-  const keys = isMapping(value) ? keysOf(value) : [];
+  const keys = isMapping(value) ? orderedKeys(value) : [];
   const steps = Array.isArray(value)
     ? value.keys()
     : new Set([...NAME_KEYS.filter((key) => keys.includes(key)), ...keys]);
-  for (const step of tagOf(value) === undefined ? steps : []) {
-    const member = memberOf(value, step);
+  for (const step of getMarkerTag(value) === undefined ? steps : []) {
+    const member = getMember(value, step);
     if (isSecretField(member)) continue;
     const pathHash = hash('sha256', JSON.stringify([path, step]));
-    if (Array.isArray(member) || (isMapping(member) && tagOf(member) === undefined)) {
+    if (Array.isArray(member) || (isMapping(member) && getMarkerTag(member) === undefined)) {
       yield { id: pathHash };
       yield* iterateTraits(member, pathHash);
     } else {
       const nameKey = path === '' ? NAME_KEYS.find((key) => key === step) : undefined;
-      yield { id: pathHash + canonicalText(member), nameKey };
+      yield { id: pathHash + stringifyCanonical(member), nameKey };
     }
   }
 }
 
 function collectSecrets(item: Value): Set<string> {
   return new Set(
-    markersIn(item)
+    listMarkers(item)
       .filter(({ marker }) => isSecretField(marker))
-      .map(({ tag, marker }) => canonicalText(tag === '!generate' ? recipeOf(marker) : marker)),
+      .map(({ tag, marker }) => stringifyCanonical(tag === '!generate' ? getRecipe(marker) : marker)),
   );
 }

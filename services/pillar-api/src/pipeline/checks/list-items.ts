@@ -1,31 +1,31 @@
 // List items have no keys, so they are matched by content when checking whether a secret has moved.
-import { canonicalText, isMapping, type Value } from '@colonnade/value';
-import { memberOf, type Step, tagOf } from '@colonnade/value/outline';
+import { isMapping, stringifyCanonical, type Value } from '@colonnade/value';
+import { getMarkerTag, getMember, type PathStep } from '@colonnade/value/outline';
 import { createLabelMatcher, isSecretField, NAME_KEYS } from './item-labels.ts';
 
 const SECRET = Symbol('secret');
 /** A value as a tree whose leaves are secrets and the texts of plain fields. */
-type FieldTree = typeof SECRET | string | Map<Step, FieldTree>;
+type FieldTree = typeof SECRET | string | Map<PathStep, FieldTree>;
 /** The number of field comparisons that remain. */
 type Budget = { left: number };
 
 const EQUAL = 2;
 
 /** Each edited item is compared with every other, so one budget limits the work for all the lists in a value. */
-export const createBudget = (): Budget => ({ left: 10_000_000 });
+export const createComparisonBudget = (): Budget => ({ left: 10_000_000 });
 
 /**
  * Returns each item's previous index. Equal items are paired first, so that reordering needs no permission. Next come
  * the items that keep their label and a secret, and the rest are paired in order. An item with a secret stays unpaired
  * if it takes on the plain fields of another item, or if the budget runs out before that is ruled out.
  */
-export function pairItems(
+export function pairListItems(
   before: readonly Value[],
   after: readonly Value[],
   budget: Budget,
 ): (number | undefined)[] {
-  const byText = Map.groupBy(before.keys(), (index) => canonicalText(before[index] as Value));
-  const equalIndexes = after.map((item) => byText.get(canonicalText(item))?.shift());
+  const byText = Map.groupBy(before.keys(), (index) => stringifyCanonical(before[index] as Value));
+  const equalIndexes = after.map((item) => byText.get(stringifyCanonical(item))?.shift());
   if (!equalIndexes.includes(undefined)) return equalIndexes;
   const unpaired = new Set(before.keys()).difference(new Set(equalIndexes));
   const takeLabeled = createLabelMatcher(before, unpaired);
@@ -93,7 +93,9 @@ function hasSecret(fields: FieldTree): boolean {
 
 function toFieldTree(value: Value): FieldTree {
   if (isSecretField(value)) return SECRET;
-  if (Array.isArray(value)) return new Map<Step, FieldTree>(value.map(toFieldTree).entries());
-  if (!isMapping(value) || tagOf(value) !== undefined) return canonicalText(value);
-  return new Map<Step, FieldTree>(Object.keys(value).map((key) => [key, toFieldTree(memberOf(value, key))]));
+  if (Array.isArray(value)) return new Map<PathStep, FieldTree>(value.map(toFieldTree).entries());
+  if (!isMapping(value) || getMarkerTag(value) !== undefined) return stringifyCanonical(value);
+  return new Map<PathStep, FieldTree>(
+    Object.keys(value).map((key) => [key, toFieldTree(getMember(value, key))]),
+  );
 }

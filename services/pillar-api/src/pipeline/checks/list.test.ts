@@ -4,20 +4,20 @@ import { after, test } from 'node:test';
 import { ColonnadeError, rootTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../../test/support/temp.ts';
-import { type Principal, rightsOf } from '../../auth/authenticate.ts';
+import { computeRights, type Principal } from '../../auth/authenticate.ts';
 import { importEstate } from '../../bulk/import.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';
-import { foretell } from '../../estate/foretell.ts';
-import { actorNamed, type Change, type Door } from '../../estate/pipeline-types.ts';
+import { previewWarnings } from '../../estate/foretell.ts';
+import { type ChangeRequest, createNamedActor, type EntryPoint } from '../../estate/pipeline-types.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
-import { type PlanAsk, type PlanParts, planFiles } from '../../git/plan.ts';
-import { DOORS } from '../doors.ts';
+import { type FilesPlanDeps, type FilesPlanOptions, planFiles } from '../../git/plan.ts';
+import { ENTRY_POINTS } from '../doors.ts';
 import { createEstate } from '../submit.ts';
-import type { Check } from './check.ts';
-import { CHECKS } from './list.ts';
+import type { ChangeCheck } from './check.ts';
+import { CHANGE_CHECKS } from './list.ts';
 
 // This is the new check's file...
-const nameCheck: Check = {
+const nameCheck: ChangeCheck = {
   name: 'names',
   finds: 'a name that is forbidden or unwise',
   reads: 'records',
@@ -32,7 +32,7 @@ const nameCheck: Check = {
   },
 };
 // ...and this stands for its line in list.ts.
-(CHECKS as Check[]).push(nameCheck);
+(CHANGE_CHECKS as ChangeCheck[]).push(nameCheck);
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -50,20 +50,20 @@ const estateDeps = {
   onWritten() {},
 };
 const estate = createEstate(estateDeps as unknown as Parameters<typeof createEstate>[0]);
-const deps = { ...estateDeps, estate } as unknown as PlanParts;
-const actor = actorNamed('ann');
-const principal = { sub: 'ann', ...rightsOf({ roles: ['admin'], scopedRoles: [] }, store) } as Principal;
+const deps = { ...estateDeps, estate } as unknown as FilesPlanDeps;
+const actor = createNamedActor('ann');
+const principal = { sub: 'ann', ...computeRights({ roles: ['admin'], scopedRoles: [] }, store) } as Principal;
 const { signal } = new AbortController();
 const REFUSAL = /forbidden is a bad name/u;
 
-function create(entryPoint: Door, name: string): Change {
+function create(entryPoint: EntryPoint, name: string): ChangeRequest {
   const record = { pid: name, ...rootTarget, name, value: 1n, isSecret: false };
   const mutations: Mutation[] = [{ kind: 'pillar.create', record }];
   return { door: entryPoint, actor, mutations };
 }
 
 test('a new check refuses and warns at every door, also in a stored proposal', async () => {
-  for (const entryPoint of Object.keys(DOORS) as Door[]) {
+  for (const entryPoint of Object.keys(ENTRY_POINTS) as EntryPoint[]) {
     await assert.rejects(estate.submit(create(entryPoint, 'forbidden')), REFUSAL, entryPoint);
     await assert.rejects(
       estate.submit({ ...create(entryPoint, 'forbidden'), proposal: {} }),
@@ -86,7 +86,7 @@ test('a new check refuses and warns at every door, also in a stored proposal', a
 });
 
 test('a new check applies to previews', async () => {
-  assert.deepEqual(await foretell(estate, 'ann', create('pillar', 'forbidden')), [
+  assert.deepEqual(await previewWarnings(estate, 'ann', create('pillar', 'forbidden')), [
     'saving this would be refused: forbidden is a bad name',
   ]);
 });
@@ -120,7 +120,7 @@ test('a new check sees the pillars and the other records of a plan', async () =>
       max_deletions: 100,
     };
     const request = { head, records: [{ line: 2, record }], principal, actor, signal };
-    return (await planFiles(deps, request as unknown as PlanAsk)).report;
+    return (await planFiles(deps, request as unknown as FilesPlanOptions)).report;
   };
   for (const record of [
     { kind: 'pillar', scope: { kind: 'env', id: 'base' }, form: 1n, hidden: false },

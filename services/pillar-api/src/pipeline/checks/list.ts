@@ -1,25 +1,25 @@
-import { certificateNames } from './certificate-names.ts';
-import type { Check } from './check.ts';
-import { references, schemas } from './effects.ts';
-import { outlived } from './outlived.ts';
-import { certificates, recipeLimit } from './recipes.ts';
-import { renamedScopes } from './renamed-scopes.ts';
-import { rights } from './rights.ts';
-import { ruleFields } from './rule-fields.ts';
-import { syntax } from './syntax.ts';
-import { validity } from './validity.ts';
+import { certificateNameCheck } from './certificate-names.ts';
+import type { ChangeCheck } from './check.ts';
+import { referenceCheck, schemaCheck } from './effects.ts';
+import { outlivedValueCheck } from './outlived.ts';
+import { certificateCheck, recipeLimitCheck } from './recipes.ts';
+import { renamedScopeCheck } from './renamed-scopes.ts';
+import { permissionCheck } from './rights.ts';
+import { ruleFieldCheck } from './rule-fields.ts';
+import { syntaxCheck } from './syntax.ts';
+import { validityCheck } from './validity.ts';
 
 /** Every check, in order. If several refuse a change, the caller gets the error of the first. */
-export const CHECKS: readonly Check[] = [
-  rights,
-  validity,
-  outlived,
-  syntax,
-  references,
-  schemas,
-  recipeLimit,
-  certificates,
-  certificateNames,
-  ruleFields,
-  renamedScopes,
+export const CHANGE_CHECKS: readonly ChangeCheck[] = [
+  permissionCheck,
+  validityCheck,
+  outlivedValueCheck,
+  syntaxCheck,
+  referenceCheck,
+  schemaCheck,
+  recipeLimitCheck,
+  certificateCheck,
+  certificateNameCheck,
+  ruleFieldCheck,
+  renamedScopeCheck,
 ];

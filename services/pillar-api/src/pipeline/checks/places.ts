@@ -1,34 +1,34 @@
 // A secret's location determines who can read it. An editor may therefore change a port, but not put a password in a
 // banner.
-import { ColonnadeError, durationMs, isWholeSecret, pillarAad, readOutline } from '@colonnade/contracts';
+import { ColonnadeError, isWholeSecret, parseDurationMs, pillarAad, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarDraft, PillarRecord } from '@colonnade/estate-store';
-import { canonicalText, isMapping, type Value } from '@colonnade/value';
+import { isMapping, stringifyCanonical, type Value } from '@colonnade/value';
 import {
+  describeFieldPath,
   type FoundMarker,
   findStep,
-  generatedNameOf,
+  formatFieldPath,
+  getGeneratedPillarName,
+  getMarkerTag,
+  getMember,
+  getRecipe,
   isMarker,
-  markersIn,
-  memberOf,
-  type Reference,
-  recipeOf,
-  referencesOf,
-  type Step,
-  sealedIn,
-  showPath,
-  tagOf,
-  withoutState,
-  writePath,
+  listMarkerReferences,
+  listMarkers,
+  listSealedFields,
+  type PathStep,
+  type PillarReference,
+  stripGeneratedState,
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
-import { findDenial, holdsEverywhere, requireOn } from '../../auth/rights.ts';
-import { follow } from '../../effects/graph.ts';
+import { findDenial, hasPermissionEverywhere, requirePermissionOn } from '../../auth/rights.ts';
+import { findReachableNames } from '../../effects/graph.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
-import { everyRow } from '../../estate/estate.ts';
+import { iterateRows } from '../../estate/estate.ts';
 import type { PillarChange } from '../../estate/pipeline-types.ts';
-import { createBudget, pairItems } from './list-items.ts';
+import { createComparisonBudget, pairListItems } from './list-items.ts';
 
-export type PlaceParts = {
+export type SecretPlacementDeps = {
   store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines'>;
   references: ReferenceCache;
 };
@@ -40,8 +40,8 @@ const HOUR_MS = 3_600_000;
  * from whoever applies it instead, so only what the change does beyond that move is checked.
  * @throws ColonnadeError `forbidden`
  */
-export async function requirePlaces(
-  deps: PlaceParts,
+export async function authorizeSecretPlacement(
+  deps: SecretPlacementDeps,
   principal: Principal,
   { before, after, isRestored = false, deferred }: PillarChange,
 ): Promise<void> {
@@ -53,14 +53,14 @@ export async function requirePlaces(
   const outline = readOutline(after.value);
   const isUnhidden = last !== undefined && readOutline(last.value)?.hidden === true && !outline?.hidden;
   if (isUnhidden) await requireReveal(principal, last, 'to unhide a pillar');
-  const markers = markersIn(outline?.value ?? null);
+  const markers = listMarkers(outline?.value ?? null);
   const isMoved = move === undefined && last !== undefined && pillarAad(last) !== pillarAad(after);
   if (isMoved && isWholeSecret(after)) await requireReveal(principal, last, 'to move it');
   if (isMoved && markers.some(({ tag }) => tag === '!sealed' || tag === '!generate'))
     await requireReveal(principal, last, 'to move its secret fields');
   if (outline === undefined || (outline.generated && !isMoved)) return;
 
-  const placedMarkers = markers.filter(({ path }) => !carried.has(writePath(path)));
+  const placedMarkers = markers.filter(({ path }) => !carried.has(formatFieldPath(path)));
   // The fields are compared as if the deferred move had already happened.
   const baseline = move && last ? { ...last, ...move.to } : last;
   if (!isMoved)
@@ -68,7 +68,7 @@ export async function requirePlaces(
   const findEarlier = createMatcher(isMoved || isUnhidden ? undefined : before, after);
   const isNew = (field: FoundMarker) =>
     !isSameMarker(findEarlier(field), field) &&
-    carried.get(writePath(field.path)) !== markerText(field.marker);
+    carried.get(formatFieldPath(field.path)) !== toMarkerKey(field.marker);
   for (const field of markers.filter(isNew)) {
     if (isSecretReference(field)) await authorizeReferenceTargets(deps, principal, field);
     // `requireFields` has already checked the original location of a restored recipe.
@@ -81,14 +81,17 @@ export async function requirePlaces(
  * value, or if it returns to its last location.
  */
 async function authorizeFieldMoves(
-  { store }: PlaceParts,
+  { store }: SecretPlacementDeps,
   principal: Principal,
   { after, last, isRestored }: { after: PillarDraft; last: PillarDraft | undefined; isRestored: boolean },
   markers: readonly FoundMarker[],
 ): Promise<void> {
   // Only a restore can move a recipe's ID, and with it the minions' values, to another location.
   const collectIds = (value: Value = null) =>
-    new Set([...sealedIn(value).map(({ id }) => id), ...(isRestored ? listGeneratedNames(value) : [])]);
+    new Set([
+      ...listSealedFields(value).map(({ id }) => id),
+      ...(isRestored ? listGeneratedNames(value) : []),
+    ]);
   let fields = markers.flatMap((field) => [...collectIds(field.marker)].map((id) => ({ ...field, id })));
   for (let version = last; version !== undefined && fields.length > 0; ) {
     const [versionIds, findEarlier] = [collectIds(getOutlineValue(version)), createMatcher(version, after)];
@@ -110,12 +113,12 @@ function describeMove({ path }: FoundMarker): string {
   const advice = path.some((step) => typeof step === 'number')
     ? '. If the secret stays with its list item, change that item in a separate write'
     : '';
-  return `to move a secret field to ${showPath(path)}${advice}`;
+  return `to move a secret field to ${describeFieldPath(path)}${advice}`;
 }
 
 function listGeneratedNames(outline: Value): string[] {
-  return markersIn(outline).flatMap(({ tag, marker }) =>
-    tag === '!generate' ? (generatedNameOf(marker) ?? []) : [],
+  return listMarkers(outline).flatMap(({ tag, marker }) =>
+    tag === '!generate' ? (getGeneratedPillarName(marker) ?? []) : [],
   );
 }
 
@@ -126,22 +129,22 @@ function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
 
 export function matchOutlines(earlier: Value | undefined, later: Value) {
   const pairings = new Map<Value, (number | undefined)[]>();
-  const budget = createBudget();
+  const budget = createComparisonBudget();
   return ({ path }: FoundMarker): Value | undefined => {
     let [previous, current] = [earlier, later];
     for (const step of path) {
       if (Array.isArray(previous) && Array.isArray(current)) {
-        if (!pairings.has(current)) pairings.set(current, pairItems(previous, current, budget));
+        if (!pairings.has(current)) pairings.set(current, pairListItems(previous, current, budget));
         previous = previous[pairings.get(current)?.[step as number] ?? -1];
       } else {
         const canDescend =
           typeof step === 'string' && previous !== undefined && isMapping(previous) && !isMarker(previous);
         previous =
           canDescend && Object.hasOwn(previous as object, step)
-            ? memberOf(previous as Value, step)
+            ? getMember(previous as Value, step)
             : undefined;
       }
-      current = memberOf(current, step);
+      current = getMember(current, step);
     }
     return previous;
   };
@@ -152,12 +155,12 @@ function getOutlineValue({ value }: Pick<PillarDraft, 'value'>): Value {
 }
 
 function isSameMarker(earlier: Value | undefined, { tag, marker }: FoundMarker): boolean {
-  return tagOf(earlier) === tag && markerText(earlier ?? null) === markerText(marker);
+  return getMarkerTag(earlier) === tag && toMarkerKey(earlier ?? null) === toMarkerKey(marker);
 }
 
 /** Identifies what a marker asks for, whatever value it has generated so far. */
-export function markerText(marker: Value): string {
-  return canonicalText(withoutState(marker));
+export function toMarkerKey(marker: Value): string {
+  return stringifyCanonical(stripGeneratedState(marker));
 }
 
 export function isSecretReference({ tag }: FoundMarker): boolean {
@@ -166,20 +169,20 @@ export function isSecretReference({ tag }: FoundMarker): boolean {
 
 /** Requires `secret:reveal` for every secret that a secret reference can reach, through any chain and in any scope. */
 async function authorizeReferenceTargets(
-  { store, references }: PlaceParts,
+  { store, references }: SecretPlacementDeps,
   principal: Principal,
   secretReference: FoundMarker,
 ) {
   const isDenied = (name: string) =>
-    name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name);
-  const check = ({ name }: Reference) => {
+    name !== 'colonnade' && !hasPermissionEverywhere(principal, 'secret:reveal', name);
+  const check = ({ name }: PillarReference) => {
     if (!isDenied(name)) return;
-    const purpose = `to write the ${secretReference.tag}${secretReference.path.length === 0 ? '' : ` at ${showPath(secretReference.path)}`}`;
-    throw revealForbiddenError(`for ${showPath([], name)} in every scope, ${purpose}`);
+    const purpose = `to write the ${secretReference.tag}${secretReference.path.length === 0 ? '' : ` at ${describeFieldPath(secretReference.path)}`}`;
+    throw revealForbiddenError(`for ${describeFieldPath([], name)} in every scope, ${purpose}`);
   };
-  const targets = referencesOf(secretReference.marker);
+  const targets = listMarkerReferences(secretReference.marker);
   targets.forEach(check);
-  const names = follow(
+  const names = findReachableNames(
     [await references()],
     'targets',
     targets.map(({ name }) => name),
@@ -187,9 +190,9 @@ async function authorizeReferenceTargets(
   if (![...names].some(isDenied)) return;
   // The graph tracks only names and keeps stale edges, so check the stored outlines to see which chains really exist.
   const links: (FoundMarker & { name: string })[] = [];
-  for await (const pillar of everyRow((page) => store.listOutlines(page))) {
+  for await (const pillar of iterateRows((page) => store.listOutlines(page))) {
     const secretReferences = names.has(pillar.name)
-      ? markersIn(getOutlineValue(pillar)).filter(isSecretReference)
+      ? listMarkers(getOutlineValue(pillar)).filter(isSecretReference)
       : [];
     links.push(...secretReferences.map((field) => ({ ...field, name: pillar.name })));
   }
@@ -198,32 +201,34 @@ async function authorizeReferenceTargets(
     check(target);
     for (const link of unfollowed)
       if (link.name === target.name && overlaps(link.path, target.keys) && unfollowed.delete(link))
-        targets.push(...referencesOf(link.marker));
+        targets.push(...listMarkerReferences(link.marker));
   }
 }
 
 /** Whether one path may be a prefix of the other. A merge can shift list items, so any index matches. */
-function overlaps(path: readonly Step[], keys: readonly string[]): boolean {
+function overlaps(path: readonly PathStep[], keys: readonly string[]): boolean {
   return keys.slice(0, path.length).every((key, i) => {
-    const step = path[i] as Step;
+    const step = path[i] as PathStep;
     return typeof step === 'number' || findStep({ [step]: null }, key) !== undefined;
   });
 }
 
 function authorizeRecipe(principal: Principal, { path, marker }: FoundMarker): void {
-  if (holdsEverywhere(principal, 'secret:reveal')) return;
-  const { type, every } = recipeOf(marker);
+  if (hasPermissionEverywhere(principal, 'secret:reveal')) return;
+  const { type, every } = getRecipe(marker);
   if (type === 'certificate')
-    throw revealForbiddenError(`for the whole estate, to write the certificate at ${showPath(path)}`);
-  // Frequent rotation is costly: each one adds a version, an event and a hook run for every minion.
-  if (durationMs(String(every)) < HOUR_MS)
     throw revealForbiddenError(
-      `for the whole estate, to rotate ${showPath(path)} more often than once an hour`,
+      `for the whole estate, to write the certificate at ${describeFieldPath(path)}`,
+    );
+  // Frequent rotation is costly: each one adds a version, an event and a hook run for every minion.
+  if (parseDurationMs(String(every)) < HOUR_MS)
+    throw revealForbiddenError(
+      `for the whole estate, to rotate ${describeFieldPath(path)} more often than once an hour`,
     );
 }
 
 async function requireReveal(principal: Principal, pillar: PillarDraft, purpose: string): Promise<void> {
-  if (await findDenial(() => requireOn(principal, 'secret:reveal', pillar)))
+  if (await findDenial(() => requirePermissionOn(principal, 'secret:reveal', pillar)))
     throw revealForbiddenError(`for this pillar, ${purpose}`);
 }
 

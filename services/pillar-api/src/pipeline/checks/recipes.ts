@@ -2,30 +2,30 @@
 
 import {
   type Authority,
-  allowedNames,
   ColonnadeError,
   collectionEnv,
   LIMITS,
   minionEnv,
   minionTarget,
+  resolveCertificateNames,
   startCall,
 } from '@colonnade/contracts';
 import { type EstateView, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
-import { canonicalText } from '@colonnade/value';
-import { recipeOf, showPath } from '@colonnade/value/outline';
-import { both } from '../../effects/compare.ts';
-import { findReach, reachedMinions } from '../../effects/members.ts';
-import type { Minion } from '../../effects/mutated.ts';
-import { inPieces } from '../../effects/pieces.ts';
-import { type EstateChange, readChange, sharedScopesOf } from '../../effects/read-change.ts';
+import { stringifyCanonical } from '@colonnade/value';
+import { describeFieldPath, getRecipe } from '@colonnade/value/outline';
+import { mapBeforeAfter } from '../../effects/compare.ts';
+import { findReach, streamAffectedMinions } from '../../effects/members.ts';
+import type { MinionMemberships } from '../../effects/mutated.ts';
+import { batchKeys } from '../../effects/pieces.ts';
+import { collectSharedScopes, type EstateDiff, readEstateDiff } from '../../effects/read-change.ts';
 import { hasOutlines } from '../../effects/reference-cache.ts';
-import { type Fault, ofKind, type PillarChange } from '../../estate/pipeline-types.ts';
-import { recipesIn, type Source } from '../../generated/slots.ts';
-import { keyOf } from '../../minions/reach.ts';
-import { recipeAt } from '../../secrets/outlines/made.ts';
+import { type ChangeProblem, filterByKind, type PillarChange } from '../../estate/pipeline-types.ts';
+import { listPerMinionRecipes, type RecipeSource } from '../../generated/slots.ts';
+import { formatMinionKey } from '../../minions/reach.ts';
+import { resolveRecipeForScope } from '../../secrets/outlines/made.ts';
 import { movesMinions } from '../records.ts';
-import { type Check, type CheckParts, ownNamesOf, type Subject } from './check.ts';
+import { type ChangeCheck, type ChangeCheckDeps, type CheckSubject, getVisibleNames } from './check.ts';
 
 const LIST_BUDGET_MS = 5000;
 
@@ -33,13 +33,13 @@ const LIST_BUDGET_MS = 5000;
  * Enforces the recipe limit on a single pillar, even if no minion receives it yet.
  * @throws ColonnadeError `unprocessable`
  */
-export function checkOwnRecipes({ before, after }: PillarChange): void {
-  const count = recipesIn(after).length;
-  if (count > LIMITS.recipesPerMinion && count > recipesIn(before).length)
+export function checkPillarRecipeLimit({ before, after }: PillarChange): void {
+  const count = listPerMinionRecipes(after).length;
+  if (count > LIMITS.recipesPerMinion && count > listPerMinionRecipes(before).length)
     throw buildLimitFinding('a minion with this pillar', count).error;
 }
 
-export const recipeLimit: Check = {
+export const recipeLimitCheck: ChangeCheck = {
   name: 'recipeLimit',
   finds: 'too many recipes for one minion',
   reads: 'minions',
@@ -50,7 +50,7 @@ export const recipeLimit: Check = {
   },
 };
 
-export const certificates: Check = {
+export const certificateCheck: ChangeCheck = {
   name: 'certificates',
   finds: 'a certificate that the CA refuses',
   reads: 'minions',
@@ -75,24 +75,35 @@ export const certificates: Check = {
   },
 };
 
-/** Like `findGains`, but reads no minion unless the whole estate would have more than `threshold` recipes. */
-async function* findGainsAbove(threshold: number, { store, references }: CheckParts, subject: Subject) {
+/** Like `findRecipeGains`, but reads no minion unless the whole estate would have more than `threshold` recipes. */
+async function* findGainsAbove(
+  threshold: number,
+  { store, references }: ChangeCheckDeps,
+  subject: CheckSubject,
+) {
   const { mutations, records } = subject;
-  let maxRecipes = ofKind(records, 'pillar').reduce((sum, { after }) => sum + recipesIn(after).length, 0);
+  let maxRecipes = filterByKind(records, 'pillar').reduce(
+    (sum, { after }) => sum + listPerMinionRecipes(after).length,
+    0,
+  );
   if (maxRecipes === 0 && !movesMinions(records)) return;
   if (maxRecipes <= threshold && (await hasOutlines(store)))
     for (const count of (await references()).recipes.values()) maxRecipes += count;
   if (maxRecipes <= threshold) return;
-  const hidesMinions = ownNamesOf(subject) !== undefined;
+  const hidesMinions = getVisibleNames(subject) !== undefined;
   await using view = await store.openView();
-  for await (const gain of findGains(view, await readChange(view, mutations)))
-    yield { ...gain, who: hidesMinions ? 'a minion' : keyOf(gain.minion) };
+  for await (const gain of findRecipeGains(view, await readEstateDiff(view, mutations)))
+    yield { ...gain, who: hidesMinions ? 'a minion' : formatMinionKey(gain.minion) };
 }
 
 /** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */
-export async function* findGains(view: EstateView, change: EstateChange, listSources = recipesIn) {
+export async function* findRecipeGains(
+  view: EstateView,
+  change: EstateDiff,
+  listSources = listPerMinionRecipes,
+) {
   const { removed, added } = change.pillars;
-  const [recipesBefore, recipesAfter] = both([removed, added], (pillars) =>
+  const [recipesBefore, recipesAfter] = mapBeforeAfter([removed, added], (pillars) =>
     pillars.flatMap(listSources).map(toRecipeKey).sort().join(),
   );
   if (recipesBefore === recipesAfter && !change.movesScopes && change.minions[1].size === 0) return;
@@ -106,13 +117,17 @@ export async function* findGains(view: EstateView, change: EstateChange, listSou
   const reach = findReach(change, changedScopes);
   // A moved minion may keep as many recipes as it had under its former name.
   const movedMinion = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
-  const sharedScopes = sharedScopesOf(
+  const sharedScopes = collectSharedScopes(
     change.fleets,
     reach === 'all' ? undefined : (movedMinion?.collections ?? []),
   );
   await load([...sharedScopes, ...changedScopes, ...minionScopes]);
   if (reach === 'all' && byScope[1].size === 0) return;
-  const listMinionRecipes = ({ master, id }: Minion, collections: readonly string[], side: 0 | 1) => {
+  const listMinionRecipes = (
+    { master, id }: MinionMemberships,
+    collections: readonly string[],
+    side: 0 | 1,
+  ) => {
     const { tree } = change.fleets[side];
     const branches = collections
       .flatMap(tree.branch)
@@ -123,15 +138,17 @@ export async function* findGains(view: EstateView, change: EstateChange, listSou
   };
   const previousCount =
     movedMinion === undefined ? 0 : listMinionRecipes(movedMinion, movedMinion.collections, 0).length;
-  for await (const page of reachedMinions(view, change, changedScopes, reach)) {
+  for await (const page of streamAffectedMinions(view, change, changedScopes, reach)) {
     await load(
-      sharedScopesOf(
+      collectSharedScopes(
         change.fleets,
         page.flatMap(({ collections }) => collections.flat()),
       ),
     );
     for (const { minion, collections } of page) {
-      const [before, after] = both(collections, (ids, side) => listMinionRecipes(minion, ids, side));
+      const [before, after] = mapBeforeAfter(collections, (ids, side) =>
+        listMinionRecipes(minion, ids, side),
+      );
       const knownKeys = new Set(before.map((source) => keys.get(source)));
       const gained = after.filter((source) => !knownKeys.has(keys.get(source)));
       const count = after.length > Math.max(before.length, previousCount) ? after.length : 0;
@@ -141,9 +158,13 @@ export async function* findGains(view: EstateView, change: EstateChange, listSou
 }
 
 /** Collects the recipes of the scopes that are passed to `load`, before and after the change. */
-function createRecipeReader(view: EstateView, { pillars }: EstateChange, listSources: typeof recipesIn) {
-  const byScope = [new Map<string, Source[]>(), new Map<string, Source[]>()] as const;
-  const keys = new Map<Source, string>();
+function createRecipeReader(
+  view: EstateView,
+  { pillars }: EstateDiff,
+  listSources: typeof listPerMinionRecipes,
+) {
+  const byScope = [new Map<string, RecipeSource[]>(), new Map<string, RecipeSource[]>()] as const;
+  const keys = new Map<RecipeSource, string>();
   const loaded = new Set<string>();
   const removedPids = new Set(pillars.removed.map(({ pid }) => pid));
   const addedByScope = Map.groupBy(pillars.added, ({ pillarenv }) => pillarenv);
@@ -157,7 +178,7 @@ function createRecipeReader(view: EstateView, { pillars }: EstateChange, listSou
     }
   };
   async function load(scopes: Iterable<string>): Promise<void> {
-    for await (const pillarenv of inPieces(new Set(scopes).difference(loaded))) {
+    for await (const pillarenv of batchKeys(new Set(scopes).difference(loaded))) {
       const stored = await view.pickPillars({ pillarenv, hasOutline: true });
       const added = pillarenv.flatMap((scope) => addedByScope.get(scope) ?? []);
       indexRecipes(0, stored);
@@ -170,27 +191,28 @@ function createRecipeReader(view: EstateView, { pillars }: EstateChange, listSou
 
 function findSigningProblem(
   authorities: readonly Authority[],
-  source: Source,
-  minion: Minion,
+  source: RecipeSource,
+  minion: MinionMemberships,
 ): string | undefined {
   const { pillar, path, recipe } = source;
   if (recipe.type !== 'certificate') return undefined;
   const ca = authorities.find(({ name }) => name === recipe.ca);
   try {
     const target = minionTarget(minion.id, minion.master);
-    if (ca !== undefined) allowedNames(ca, (recipeAt(recipe, target) as typeof recipe).names, target);
+    if (ca !== undefined)
+      resolveCertificateNames(ca, (resolveRecipeForScope(recipe, target) as typeof recipe).names, target);
     return undefined;
   } catch (error) {
     if (!(error instanceof ColonnadeError)) throw error;
-    return `${showPath(path, pillar.name)}: ${error.message}`;
+    return `${describeFieldPath(path, pillar.name)}: ${error.message}`;
   }
 }
 
-function toRecipeKey({ pillar, marker }: Source): string {
-  return canonicalText([pillar.pillarenv, recipeOf(marker)]);
+function toRecipeKey({ pillar, marker }: RecipeSource): string {
+  return stringifyCanonical([pillar.pillarenv, getRecipe(marker)]);
 }
 
-function buildLimitFinding(minionLabel: string, count: number): Pick<Fault, 'detail' | 'error'> {
+function buildLimitFinding(minionLabel: string, count: number): Pick<ChangeProblem, 'detail' | 'error'> {
   const detail = `${minionLabel} would have ${count} recipes with per: minion, and the limit is ${LIMITS.recipesPerMinion}`;
   const advice = 'Nothing was written. Remove some recipes, or let minions share their values';
   return { detail, error: new ColonnadeError('unprocessable', `${detail}. ${advice}`) };

@@ -1,24 +1,24 @@
-import type { Scope } from '@colonnade/contracts';
-import { isLive, isSignIn } from '../../auth/api-token.ts';
-import { ofKind } from '../../estate/pipeline-types.ts';
-import type { Check } from './check.ts';
+import type { RoleScope } from '@colonnade/contracts';
+import { isSignIn, isTokenLive } from '../../auth/api-token.ts';
+import { filterByKind } from '../../estate/pipeline-types.ts';
+import type { ChangeCheck } from './check.ts';
 
 const MAX_LISTED_HOLDERS = 5;
 
 /** Scopes name collections by ID. A rename, whether or not it is declared, deletes one ID and creates another. */
-export const renamedScopes: Check = {
+export const renamedScopeCheck: ChangeCheck = {
   name: 'renamedScopes',
   finds: "a collection's rename that changes what the scope of a token or sign-in role means",
   reads: 'minions',
   async run({ store, listSignInRoles }, { records, actor }) {
-    const collections = ofKind(records, 'collection');
+    const collections = filterByKind(records, 'collection');
     const deleted = collections.filter(({ after }) => after === undefined);
     const created = collections.filter(({ before }) => before === undefined);
     if (deleted.length === 0 || created.length === 0) return [];
     const tokens = (await store.listTokens()).filter(
-      (token) => !isSignIn(token) && isLive(token, Date.now()),
+      (token) => !isSignIn(token) && isTokenLive(token, Date.now()),
     );
-    const scopes: readonly (Scope & { holder: string })[] = [
+    const scopes: readonly (RoleScope & { holder: string })[] = [
       ...tokens.flatMap(({ id, sub, scopedRoles }) =>
         scopedRoles.map((role) => ({ ...role, holder: `token ${id} (${sub})` })),
       ),

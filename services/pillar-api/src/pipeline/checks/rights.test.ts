@@ -11,9 +11,9 @@ import {
 } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../../../test/support/temp.ts';
-import { type Principal, rightsOf } from '../../auth/authenticate.ts';
+import { computeRights, type Principal } from '../../auth/authenticate.ts';
 import { createReferenceCache } from '../../effects/reference-cache.ts';
-import { actorNamed, type Door } from '../../estate/pipeline-types.ts';
+import { createNamedActor, type EntryPoint } from '../../estate/pipeline-types.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
 import { createEstate } from '../submit.ts';
 
@@ -31,12 +31,16 @@ const estate = createEstate({
   createGate: () => (attempt) => attempt.commit({}),
 });
 
-function submit(role: Role | ScopedRole, entryPoint: Door, mutation: Mutation) {
+function submit(role: Role | ScopedRole, entryPoint: EntryPoint, mutation: Mutation) {
   const assignedRoles =
     typeof role === 'string' ? { roles: [role], scopedRoles: [] } : { roles: [], scopedRoles: [role] };
-  const principal = { sub: 'ann', ...rightsOf(assignedRoles, store) } as Principal;
+  const principal = { sub: 'ann', ...computeRights(assignedRoles, store) } as Principal;
   const request = { principal, call: startCall(60_000), isReviewable: true };
-  return estate.submit({ door: entryPoint, actor: { ...actorNamed('ann'), request }, mutations: [mutation] });
+  return estate.submit({
+    door: entryPoint,
+    actor: { ...createNamedActor('ann'), request },
+    mutations: [mutation],
+  });
 }
 
 const WEB: ScopedRole = { role: 'editor', collections: ['web'] };
@@ -75,7 +79,7 @@ const deliveringTask: Mutation = {
 };
 
 /** Each change, a role that may not make it, and the permission that it lacks. Later ones build on earlier ones. */
-const CHANGES: [Door, Mutation, Role | ScopedRole, string][] = [
+const CHANGES: [EntryPoint, Mutation, Role | ScopedRole, string][] = [
   ['membership', { kind: 'master.put', expect: 'absent', record: master }, 'editor', 'master:write'],
   ['membership', putCollection('web'), 'viewer', 'collection:write'],
   ['membership', putCollection('db'), WEB, 'collection:write'],

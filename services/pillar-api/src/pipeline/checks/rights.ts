@@ -1,35 +1,35 @@
 // The permissions that each change needs, whether it is a direct write, a proposal, an import or an apply. A route
 // checks earlier only to guard what it reads or decrypts.
 import { ColonnadeError, type Permission } from '@colonnade/contracts';
-import { isEndState, type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import { getExplicitCollections, isEndState, type MinionRecord } from '@colonnade/estate-store';
 import type { Principal } from '../../auth/authenticate.ts';
 import {
+  createPermissionFilter,
+  requireInventorySender,
   requireNamePermission,
-  requireOn,
   requirePermission,
-  requireSender,
-  selectOn,
+  requirePermissionOn,
 } from '../../auth/rights.ts';
 import type {
-  Door,
-  Fault,
+  ChangeOutcome,
+  ChangeProblem,
+  EntryPoint,
   MinionChange,
-  Outcome,
   PillarChange,
   RecordChange,
 } from '../../estate/pipeline-types.ts';
 import { isGenerated } from '../../generated/slots.ts';
-import { DOORS, refuses } from '../doors.ts';
-import type { Check } from './check.ts';
-import { type PlaceParts, requirePlaces } from './places.ts';
+import { ENTRY_POINTS, isCheckEnforced } from '../doors.ts';
+import type { ChangeCheck } from './check.ts';
+import { authorizeSecretPlacement, type SecretPlacementDeps } from './places.ts';
 
-export const rights: Check = {
+export const permissionCheck: ChangeCheck = {
   name: 'rights',
   finds: 'a missing permission',
   reads: 'records',
   async run(deps, { door, principal, records }) {
     if (principal !== undefined)
-      for (const record of records) await requireRights(deps, principal, door, record);
+      for (const record of records) await authorizeRecordChange(deps, principal, door, record);
     return [];
   },
 };
@@ -49,14 +49,14 @@ const ESTATE_WIDE_PERMISSIONS = {
  * A new kind of record doesn't compile until it has a case here or a row in `ESTATE_WIDE_PERMISSIONS`.
  * @throws ColonnadeError `forbidden`
  */
-export async function requireRights(
-  deps: PlaceParts,
+export async function authorizeRecordChange(
+  deps: SecretPlacementDeps,
   principal: Principal,
-  entryPoint: Door,
+  entryPoint: EntryPoint,
   record: RecordChange,
 ): Promise<void> {
   const { id: tgtId, master = '' } = record;
-  if (DOORS[entryPoint].copiesRecords)
+  if (ENTRY_POINTS[entryPoint].copiesRecords)
     for (const permission of listCopyPermissions(principal, record))
       requirePermission(principal.access.whole, permission);
   switch (record.kind) {
@@ -66,14 +66,14 @@ export async function requireRights(
       return await authorizeCollection(principal, record);
     case 'minion':
       await authorizeMemberships(principal, record);
-      return await requireOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
+      return await requirePermissionOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
     case 'inventory':
-      if (record.after !== undefined) return await requireSender(principal, master, tgtId);
-      return await requireOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
+      if (record.after !== undefined) return await requireInventorySender(principal, master, tgtId);
+      return await requirePermissionOn(principal, 'minion:write', { tgtType: 'minion', tgtId });
     case 'task':
-      return await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId });
+      return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task', tgtId });
     case 'template':
-      return await requireOn(principal, 'pillar:write', { tgtType: 'task_tpl', tgtId });
+      return await requirePermissionOn(principal, 'pillar:write', { tgtType: 'task_tpl', tgtId });
     default:
       return requirePermission(principal.access.whole, ESTATE_WIDE_PERMISSIONS[record.kind]);
   }
@@ -92,24 +92,24 @@ function* listCopyPermissions({ sub }: Principal, record: RecordChange): Generat
 }
 
 async function authorizePillar(
-  deps: PlaceParts,
+  deps: SecretPlacementDeps,
   principal: Principal,
-  entryPoint: Door,
+  entryPoint: EntryPoint,
   pillar: PillarChange,
 ) {
   const { before, after, isPurged, deferred } = pillar;
-  const { saltNames } = DOORS[entryPoint];
+  const { saltNames } = ENTRY_POINTS[entryPoint];
   if (isPurged) requirePermission(principal.access.whole, 'pillar:purge-history');
   for (const side of [before, after].filter((draft) => draft !== undefined)) {
     // A generated value follows its recipe or its minion, so a role's scope doesn't have to include its name.
     if (isGenerated(side)) requirePermission(principal.permissions, 'pillar:write');
-    else await requireOn(principal, 'pillar:write', side);
+    else await requirePermissionOn(principal, 'pillar:write', side);
     if (saltNames === 'all' || (saltNames === 'written' && side === after))
       requireNamePermission(principal, side.name);
   }
-  await requirePlaces(deps, principal, pillar);
+  await authorizeSecretPlacement(deps, principal, pillar);
   if (before !== undefined && deferred?.step === 'unseal')
-    await requireOn(principal, 'secret:reveal', before);
+    await requirePermissionOn(principal, 'secret:reveal', before);
 }
 
 /** A rule can select any minion, and the top level is outside every scope, so both need the whole estate. */
@@ -118,7 +118,7 @@ async function authorizeCollection(
   { id, before, after, isRule }: Extract<RecordChange, { kind: 'collection' }>,
 ): Promise<void> {
   const requireWrite = (tgtId: string) =>
-    requireOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
+    requirePermissionOn(principal, 'collection:write', { tgtType: 'collection', tgtId });
   if (isRule || (after !== undefined && after.rule !== before?.rule))
     requirePermission(principal.access.whole, 'minion:write');
   // A child inherits its owner.
@@ -136,10 +136,11 @@ async function authorizeCollection(
  */
 async function authorizeMemberships(principal: Principal, { before, after }: MinionChange): Promise<void> {
   if (after === undefined) return;
-  const getExplicitIds = (minion: MinionRecord | undefined) => new Set(minion && namedCollections(minion));
+  const getExplicitIds = (minion: MinionRecord | undefined) =>
+    new Set(minion && getExplicitCollections(minion));
   for (const tgtId of getExplicitIds(after).symmetricDifference(getExplicitIds(before))) {
     const hint = `the minion would join or leave the collection ${tgtId}`;
-    await requireOn(principal, 'minion:write', { tgtType: 'collection', tgtId }, hint);
+    await requirePermissionOn(principal, 'minion:write', { tgtType: 'collection', tgtId }, hint);
   }
 }
 
@@ -147,33 +148,33 @@ async function authorizeMemberships(principal: Principal, { before, after }: Min
  * Checks a proposal, which the pipeline has evaluated without a caller, against the rights of its author.
  * @throws ColonnadeError `forbidden`
  */
-export async function requireProposalRights(
-  deps: PlaceParts,
+export async function authorizeProposal(
+  deps: SecretPlacementDeps,
   principal: Principal,
-  entryPoint: Door,
-  { records, pillars, faults }: Outcome,
+  entryPoint: EntryPoint,
+  { records, pillars, faults }: ChangeOutcome,
 ): Promise<void> {
-  for (const record of records) await requireRights(deps, principal, entryPoint, record);
-  const forcedProblem = refuses(entryPoint, 'references') ? faults.find(isForcible) : undefined;
-  if (forcedProblem !== undefined && !(await mayBreakMerges(principal, pillars)))
-    throw asDenied(forcedProblem).error;
+  for (const record of records) await authorizeRecordChange(deps, principal, entryPoint, record);
+  const forcedProblem = isCheckEnforced(entryPoint, 'references') ? faults.find(isForcible) : undefined;
+  if (forcedProblem !== undefined && !(await canBreakMerges(principal, pillars)))
+    throw toForceDenial(forcedProblem).error;
 }
 
 /**
  * Whether the caller may force a change that breaks merges. That takes permission for all names in the scope, because a
  * minion whose merge fails loses its whole pillar.
  */
-export async function mayBreakMerges(
+export async function canBreakMerges(
   principal: Principal,
   pillars: readonly PillarChange[],
 ): Promise<boolean> {
-  const canWrite = await selectOn(principal, 'pillar:write');
+  const canWrite = await createPermissionFilter(principal, 'pillar:write');
   const writtenPillars = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
   return writtenPillars.every(({ tgtType, tgtId }) => canWrite({ tgtType, tgtId }));
 }
 
 /** Replaces the advice to use `--force` with the right that it needs. */
-export function asDenied(problem: Fault): Fault {
+export function toForceDenial(problem: ChangeProblem): ChangeProblem {
   if (!isForcible(problem)) return problem;
   const reason = 'To write anyway, you need the permission pillar:write for all names of this scope';
   const error = new ColonnadeError('forbidden', `${problem.detail}. Nothing was written. ${reason}`, {
@@ -183,6 +184,6 @@ export function asDenied(problem: Fault): Fault {
   return { ...problem, error };
 }
 
-function isForcible({ check }: Fault): boolean {
+function isForcible({ check }: ChangeProblem): boolean {
   return check === 'references' || check === 'certificates';
 }

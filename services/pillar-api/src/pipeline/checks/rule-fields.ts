@@ -1,17 +1,24 @@
-import { type CollectionRule, conditionsOf, type RuleCondition, warnAboutRule } from '@colonnade/contracts';
-import { canonicalText, parseValue, type Value } from '@colonnade/value';
-import { ofKind } from '../../estate/pipeline-types.ts';
-import { doubtRules } from '../../minions/membership/doubts.ts';
-import type { Check } from './check.ts';
+import {
+  type CollectionRule,
+  getRuleWarnings,
+  listRuleConditions,
+  type RuleCondition,
+} from '@colonnade/contracts';
+import { parseValue, stringifyCanonical, type Value } from '@colonnade/value';
+import { filterByKind } from '../../estate/pipeline-types.ts';
+import { findRuleWarnings } from '../../minions/membership/doubts.ts';
+import type { ChangeCheck } from './check.ts';
 
 /** Changing a rule reads every inventory anyway, so this check may too. */
-export const ruleFields: Check = {
+export const ruleFieldCheck: ChangeCheck = {
   name: 'ruleFields',
   finds:
     'a rule that tests a field that no inventory has, compares text with a number, or has a subnet for a pattern',
   reads: 'minions',
   async run({ store }, { records, mutations, bulk, proposal, signal }) {
-    const changed = ofKind(records, 'collection').filter(({ before, after }) => before?.rule !== after?.rule);
+    const changed = filterByKind(records, 'collection').filter(
+      ({ before, after }) => before?.rule !== after?.rule,
+    );
     if (changed.length === 0) return [];
     // Conditions that stay are not news, even if their collection is renamed.
     const existingConditions = new Set(
@@ -28,19 +35,19 @@ export const ruleFields: Check = {
     );
     // Files and imports get this warning as they are read, along with its line.
     const subnetWarnings = (bulk && !proposal ? [] : rules).flatMap(({ id, conditions }) =>
-      warnAboutRule({ all: conditions }).map((warning) => `in the rule of ${id}, ${warning}`),
+      getRuleWarnings({ all: conditions }).map((warning) => `in the rule of ${id}, ${warning}`),
     );
-    return [...subnetWarnings, ...(await doubtRules(store, rules, incomingFacts, signal))].map((detail) => ({
-      detail,
-    }));
+    return [...subnetWarnings, ...(await findRuleWarnings(store, rules, incomingFacts, signal))].map(
+      (detail) => ({ detail }),
+    );
   },
 };
 
 /** It doesn't validate, so that a rule from a later release can still be replaced. */
 function parseConditions(rule: string | undefined): RuleCondition[] {
-  return rule === undefined ? [] : conditionsOf(parseValue(rule) as CollectionRule);
+  return rule === undefined ? [] : listRuleConditions(parseValue(rule) as CollectionRule);
 }
 
 function toConditionKey(condition: RuleCondition): string {
-  return canonicalText(condition as Value);
+  return stringifyCanonical(condition as Value);
 }

@@ -1,20 +1,20 @@
 import type { MergeWarning } from '@colonnade/contracts';
-import type { Fault, Outcome } from '../../estate/pipeline-types.ts';
-import { type Verdicts, verdictsOf } from '../doors.ts';
-import type { Check, CheckParts, Subject } from './check.ts';
-import { CHECKS } from './list.ts';
+import type { ChangeOutcome, ChangeProblem } from '../../estate/pipeline-types.ts';
+import { type CheckVerdicts, getVerdicts } from '../doors.ts';
+import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
+import { CHANGE_CHECKS } from './list.ts';
 
-export type Found = Pick<Outcome, 'faults' | 'warnings'>;
+export type CheckResults = Pick<ChangeOutcome, 'faults' | 'warnings'>;
 
 /** Runs the checks of one step in order, and sorts their findings by the door's verdicts. */
-export async function runChecks(
-  deps: CheckParts,
-  step: Check['reads'],
-  subject: Subject,
-  verdicts: Verdicts = verdictsOf(subject.door, subject.actor),
-): Promise<Found> {
-  const [problems, warnings]: [Fault[], MergeWarning[]] = [[], []];
-  for (const { name: check, reads, run } of CHECKS) {
+export async function runChangeChecks(
+  deps: ChangeCheckDeps,
+  step: ChangeCheck['reads'],
+  subject: CheckSubject,
+  verdicts: CheckVerdicts = getVerdicts(subject.door, subject.actor),
+): Promise<CheckResults> {
+  const [problems, warnings]: [ChangeProblem[], MergeWarning[]] = [[], []];
+  for (const { name: check, reads, run } of CHANGE_CHECKS) {
     const verdict = verdicts[check] ?? 'refuse';
     if (reads !== step || verdict === 'skip' || (verdict === 'report' && !subject.showsEffects)) continue;
     for (const { detail, error, pillarenv = '', name = '' } of await run(deps, subject)) {
@@ -26,7 +26,7 @@ export async function runChecks(
 }
 
 /** @throws ColonnadeError the first refusal */
-export function requirePassed({ faults }: Found): void {
+export function assertChecksPassed({ faults }: CheckResults): void {
   const refusal = faults.find(({ isRefused }) => isRefused);
   if (refusal !== undefined) throw refusal.error;
 }

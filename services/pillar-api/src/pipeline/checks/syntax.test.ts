@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
-import { type CollectionRule, MERGE_OPTIONS, rootTarget } from '@colonnade/contracts';
+import { type CollectionRule, MERGE_OPTIONS_PILLAR, rootTarget } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
-import { ruleText } from '../../minions/membership/rule.ts';
+import { serializeRule } from '../../minions/membership/rule.ts';
 import { compareRecord } from '../records.ts';
 import { createSyntaxCheck } from './syntax.ts';
 
@@ -12,7 +12,7 @@ const setRule = (rule: CollectionRule): Mutation => ({
   kind: 'collection.rule',
   id: 'web',
   expect: undefined,
-  rule: ruleText(rule),
+  rule: serializeRule(rule),
 });
 const create = (name: string, value: Value): Mutation => ({
   kind: 'pillar.create',
@@ -31,11 +31,11 @@ test('like and a default strategy wait for the last merger of 0.4.0, and its own
   const negation = setRule({ not: { field: 'minion_id', op: 'exists' } });
   const like = setRule({ not: { any: [{ field: 'os.name', op: 'like', pattern: 'debian' }] } });
   const value = { '*': { default: 'deep' } };
-  await check([negation, create(MERGE_OPTIONS, { '*': 'deep' }), create('other', value)]);
+  await check([negation, create(MERGE_OPTIONS_PILLAR, { '*': 'deep' }), create('other', value)]);
   await assert.rejects(check([negation, like]), /cannot read a rule with like/u);
-  await assert.rejects(check([create(MERGE_OPTIONS, value)]), /cannot read a default merge strategy/u);
+  await assert.rejects(check([create(MERGE_OPTIONS_PILLAR, value)]), /cannot read a default merge strategy/u);
   abilities.push('matching');
-  await check([like, create(MERGE_OPTIONS, value)]);
+  await check([like, create(MERGE_OPTIONS_PILLAR, value)]);
 });
 
 test('a new stop is refused while a service of release 0.5 is running', async () => {

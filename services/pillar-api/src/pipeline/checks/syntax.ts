@@ -2,19 +2,19 @@
 
 import type { Bus } from '@colonnade/bus';
 import {
-  conditionsOf,
-  defaultStrategyIn,
+  findDefaultStrategy,
   isStopName,
-  MERGE_OPTIONS,
+  listRuleConditions,
+  MERGE_OPTIONS_PILLAR,
   readOutline,
   usesNewerOperators,
 } from '@colonnade/contracts';
 import type { RecordChange } from '../../estate/pipeline-types.ts';
 import { requireUpgraded } from '../../estate/upgraded.ts';
-import { readRule } from '../../minions/membership/rule.ts';
-import type { Check, CheckParts } from './check.ts';
+import { parseRule } from '../../minions/membership/rule.ts';
+import type { ChangeCheck, ChangeCheckDeps } from './check.ts';
 
-export const syntax: Check = {
+export const syntaxCheck: ChangeCheck = {
   name: 'syntax',
   finds: 'syntax that a running service of an earlier release cannot read',
   // The cause is not in any one record, so this must end an import or a plan instead of rejecting a line.
@@ -28,7 +28,7 @@ type Ability = Parameters<typeof requireUpgraded>[1];
 const ABILITY_CACHE_MS = 10_000;
 
 /** The returned function throws ColonnadeError `conflict` | `bus_unavailable`. */
-export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): CheckParts['checkSyntax'] {
+export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): ChangeCheckDeps['checkSyntax'] {
   const trustedUntilMs = new Map<Ability, number>();
   const isTrusted = (ability: Ability) => performance.now() < (trustedUntilMs.get(ability) ?? 0);
   async function requireAbility(ability: Ability, usedSyntax: string | undefined): Promise<void> {
@@ -54,10 +54,10 @@ function findStopSyntax(record: RecordChange): string | undefined {
 
 function findMatchingSyntax(record: RecordChange): string | undefined {
   const rule = findNewRule(record);
-  if (rule && conditionsOf(rule).some(({ op }) => op === 'like')) return 'a rule with like';
+  if (rule && listRuleConditions(rule).some(({ op }) => op === 'like')) return 'a rule with like';
   const options =
-    record.kind === 'pillar' && record.after?.name === MERGE_OPTIONS ? record.after.value : null;
-  return defaultStrategyIn(options) === undefined ? undefined : 'a default merge strategy';
+    record.kind === 'pillar' && record.after?.name === MERGE_OPTIONS_PILLAR ? record.after.value : null;
+  return findDefaultStrategy(options) === undefined ? undefined : 'a default merge strategy';
 }
 
 function findMarkerSyntax(record: RecordChange): string | undefined {
@@ -70,5 +70,5 @@ function findMarkerSyntax(record: RecordChange): string | undefined {
 
 function findNewRule({ kind, before, after }: RecordChange) {
   const isNew = kind === 'collection' && after?.rule !== undefined && after.rule !== before?.rule;
-  return isNew ? readRule(after.rule as string) : undefined;
+  return isNew ? parseRule(after.rule as string) : undefined;
 }

@@ -1,18 +1,18 @@
 import { ColonnadeError, checkMergeOptions, hasOutline } from '@colonnade/contracts';
-import { claimsToDefine } from '@colonnade/policies';
-import { type Door, ofKind, type PillarChange } from '../../estate/pipeline-types.ts';
-import { checkDefinition } from '../../policies/check-definition.ts';
-import { DOORS, refuses } from '../doors.ts';
-import type { Check, CheckParts, Subject } from './check.ts';
+import { looksLikeDefinition } from '@colonnade/policies';
+import { type EntryPoint, filterByKind, type PillarChange } from '../../estate/pipeline-types.ts';
+import { checkPolicyDefinition } from '../../policies/check-definition.ts';
+import { ENTRY_POINTS, isCheckEnforced } from '../doors.ts';
+import type { ChangeCheck, ChangeCheckDeps, CheckSubject } from './check.ts';
 import { checkGrainReferences } from './grains.ts';
-import { checkOwnRecipes } from './recipes.ts';
+import { checkPillarRecipeLimit } from './recipes.ts';
 
-export const validity: Check = {
+export const validityCheck: ChangeCheck = {
   name: 'validity',
   finds: 'an invalid policy, merge option or reference to a grain',
   reads: 'records',
   async run(deps, subject) {
-    for (const pillar of ofKind(subject.records, 'pillar')) {
+    for (const pillar of filterByKind(subject.records, 'pillar')) {
       try {
         await checkValidity(deps, subject, pillar);
       } catch (cause) {
@@ -30,28 +30,32 @@ export const validity: Check = {
 
 /** @throws ColonnadeError `value_invalid` | `unprocessable` */
 async function checkValidity(
-  { schemas }: CheckParts,
-  { door, actor, principal, findPillar }: Subject,
+  { schemas }: ChangeCheckDeps,
+  { door, actor, principal, findPillar }: CheckSubject,
   change: PillarChange,
 ): Promise<void> {
   const { after } = change;
   if (after === undefined) return;
   checkMergeOptions(after);
   checkGrainReferences(after);
-  if (refuses(door, 'certificates')) checkOwnRecipes(change);
+  if (isCheckEnforced(door, 'certificates')) checkPillarRecipeLimit(change);
   if (!shouldValidateAsPolicy(door, change)) return;
   const caller = principal?.rateKey ?? `user:${actor.name}`;
-  await checkDefinition({ store: { findPillar }, schemas, caller }, after);
+  await checkPolicyDefinition({ store: { findPillar }, schemas, caller }, after);
 }
 
 /**
  * Whether to validate a pillar as a policy definition. Pillars that predate policies may use the same names, and can
  * still be edited, restored and imported.
  */
-function shouldValidateAsPolicy(entryPoint: Door, { before, after, isRestored }: PillarChange): boolean {
+function shouldValidateAsPolicy(
+  entryPoint: EntryPoint,
+  { before, after, isRestored }: PillarChange,
+): boolean {
   if (after === undefined || hasOutline(after.value)) return false;
   const isNewName = before?.name !== after.name;
   if (!isNewName && before.value === after.value) return false;
-  if (!DOORS[entryPoint].reservesPolicyNames || isRestored) return claimsToDefine(after.name, after.value);
-  return isNewName || [before, after].some(({ value }) => claimsToDefine(after.name, value));
+  if (!ENTRY_POINTS[entryPoint].reservesPolicyNames || isRestored)
+    return looksLikeDefinition(after.name, after.value);
+  return isNewName || [before, after].some(({ value }) => looksLikeDefinition(after.name, value));
 }

@@ -1,15 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import { type PillarContext, parseEnv, type Recipe } from '@colonnade/contracts';
-import { factsOf, fillFacts } from '@colonnade/merge';
+import { buildMinionFacts, fillRecipeFacts } from '@colonnade/merge';
 import {
-  canonicalText,
-  entriesOf,
   isMapping,
-  objectOf,
+  orderedEntries,
+  stringifyCanonical,
+  toOrderedObject,
   type Value,
   type ValueObject,
 } from '@colonnade/value';
-import { mapMarkers, recipeOf, stateOf, withState } from '@colonnade/value/outline';
+import { buildGenerateMarker, getGeneratedState, getRecipe, mapMarkers } from '@colonnade/value/outline';
 
 /**
  * Manages the state of a `!generate` that holds a value: `made_at`, `current` and optionally `previous`. A certificate
@@ -17,25 +17,28 @@ import { mapMarkers, recipeOf, stateOf, withState } from '@colonnade/value/outli
  */
 
 /** Returns the marker with these state fields changed. Undefined removes a field. */
-export function changeState(marker: ValueObject, changes: Record<string, Value | undefined>): ValueObject {
-  const members = new Map([...entriesOf(stateOf(marker) ?? {}), ...Object.entries(changes)]);
+export function updateMarkerState(
+  marker: ValueObject,
+  changes: Record<string, Value | undefined>,
+): ValueObject {
+  const members = new Map([...orderedEntries(getGeneratedState(marker) ?? {}), ...Object.entries(changes)]);
   const definedMembers = [...members].filter((member): member is [string, Value] => member[1] !== undefined);
-  return withState(recipeOf(marker), objectOf(definedMembers));
+  return buildGenerateMarker(getRecipe(marker), toOrderedObject(definedMembers));
 }
 
 /**
  * Clears the marker's current value to make room for the next. It becomes `previous` only if the recipe asks for that.
  */
-export function retireValue(marker: ValueObject, dropsPrevious = false): ValueObject {
-  const keepsPrevious = recipeOf(marker).previous === true && !dropsPrevious;
-  return changeState(marker, {
+export function retireGeneratedValue(marker: ValueObject, dropsPrevious = false): ValueObject {
+  const keepsPrevious = getRecipe(marker).previous === true && !dropsPrevious;
+  return updateMarkerState(marker, {
     current: undefined,
-    previous: keepsPrevious ? stateOf(marker)?.current : undefined,
+    previous: keepsPrevious ? getGeneratedState(marker)?.current : undefined,
   });
 }
 
 /** Fills these markers in the outline with the values that crypto-kms has just generated. */
-export function fillMade(
+export function fillGeneratedValues(
   outline: Value,
   markers: readonly ValueObject[],
   generatedValues: readonly Value[],
@@ -44,7 +47,7 @@ export function fillMade(
   return mapMarkers(outline, ({ marker }) => {
     const current = generatedValues[markers.indexOf(marker)];
     if (current === undefined) return marker;
-    return changeState(marker, {
+    return updateMarkerState(marker, {
       made_at: new Date(nowMs).toISOString(),
       ...computeCertificateTimes(current, nowMs),
       current,
@@ -64,10 +67,10 @@ function computeCertificateTimes(current: Value, nowMs: number): Record<string, 
 }
 
 /** Whether two markers ask for different certificates. Other recipe changes take effect at the next rotation. */
-export function isOtherCertificate(a: ValueObject, b: ValueObject): boolean {
+export function isDifferentCertificate(a: ValueObject, b: ValueObject): boolean {
   const toCertificateKey = (marker: ValueObject) => {
-    const { ca = null, names = null, valid = null } = recipeOf(marker);
-    return canonicalText([ca, names, valid]);
+    const { ca = null, names = null, valid = null } = getRecipe(marker);
+    return stringifyCanonical([ca, names, valid]);
   };
   return toCertificateKey(a) !== toCertificateKey(b);
 }
@@ -76,7 +79,13 @@ export function isOtherCertificate(a: ValueObject, b: ValueObject): boolean {
  * Returns the recipe to send to crypto-kms for a value in this scope.
  * @throws ColonnadeError `value_invalid`
  */
-export function recipeAt(recipe: Recipe, { pillarenv }: Pick<PillarContext, 'pillarenv'>): Recipe {
+export function resolveRecipeForScope(
+  recipe: Recipe,
+  { pillarenv }: Pick<PillarContext, 'pillarenv'>,
+): Recipe {
   const env = parseEnv(pillarenv);
-  return fillFacts(recipe, env.kind === 'minion' ? factsOf(env.master, env.minionId) : undefined);
+  return fillRecipeFacts(
+    recipe,
+    env.kind === 'minion' ? buildMinionFacts(env.master, env.minionId) : undefined,
+  );
 }

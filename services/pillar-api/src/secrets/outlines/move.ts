@@ -1,37 +1,37 @@
 // Assembles a pillar's ciphertext from the secret fields of other values.
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  getSealedPart,
   joinOutline,
   type PillarContext,
   readOutline,
-  sealedPart,
 } from '@colonnade/contracts';
 import type { DeferredMove, EstateStore, PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../../auth/authenticate.ts';
 import { requirePermission } from '../../auth/rights.ts';
 import type { Kms } from '../../kms/kms.ts';
-import { resealOne } from '../seal.ts';
+import { resealPillar } from '../seal.ts';
 import { checkStoredSize } from './plan.ts';
 
 /** Secret fields to take from a stored value. */
-export type Fields = { value: Value; ids: readonly string[] };
+export type SecretFieldSource = { value: Value; ids: readonly string[] };
 
 /**
  * Combines fields that are all encrypted for `context`, which needs no grant.
  * @returns their new `$enc`, or undefined if there are no fields
  * @throws ColonnadeError from crypto-kms
  */
-export async function gatherFields(
+export async function combineSecretFields(
   kms: Pick<Kms, 'changeFields'>,
   context: PillarContext,
-  sources: readonly Fields[],
-  call: Call,
+  sources: readonly SecretFieldSource[],
+  call: CallContext,
 ): Promise<Value | undefined> {
   let also: { enc: Value; ids: string[] } | undefined;
   for (const { value, ids } of sources.filter((source) => source.ids.length > 0)) {
-    const keep = { enc: sealedPart(value), ids: [...ids] };
+    const keep = { enc: getSealedPart(value), ids: [...ids] };
     const [result] = await kms.changeFields([{ context, keep, also, set: [], generate: [] }], call);
     also = { enc: result?.enc ?? null, ids: [...(also?.ids ?? []), ...ids] };
   }
@@ -47,9 +47,9 @@ export async function readMoveSources(
   store: Pick<EstateStore, 'getPillar'>,
   principal: Principal,
   { sources }: DeferredMove,
-): Promise<(PillarRecord & Fields)[]> {
+): Promise<(PillarRecord & SecretFieldSource)[]> {
   requirePermission(principal.access.whole, 'secret:reveal');
-  const sourcePillars: (PillarRecord & Fields)[] = [];
+  const sourcePillars: (PillarRecord & SecretFieldSource)[] = [];
   for (const { pid, tick, ids } of sources) {
     const pillar = await store.getPillar(pid);
     if (pillar?.tick !== tick) {
@@ -68,19 +68,24 @@ export async function readMoveSources(
  */
 export async function moveSecrets(
   { store, kms }: { store: Pick<EstateStore, 'getPillar'>; kms: Pick<Kms, 'changeFields' | 'reseal'> },
-  { principal, call }: { principal: Principal; call: Call },
+  { principal, call }: { principal: Principal; call: CallContext },
   move: DeferredMove,
   draft: Value,
 ): Promise<Value> {
-  const movedFields: Fields[] = [];
+  const movedFields: SecretFieldSource[] = [];
   for (const source of await readMoveSources(store, principal, move))
-    movedFields.push({ value: await resealOne(kms, principal, source, move.to, call), ids: source.ids });
+    movedFields.push({ value: await resealPillar(kms, principal, source, move.to, call), ids: source.ids });
   const outline = readOutline(draft);
   if (outline === undefined || movedFields.length === 0) return movedFields[0]?.value ?? draft;
   const draftIds = new Set(outline.sealed.map(({ id }) => id)).difference(
     new Set(movedFields.flatMap(({ ids }) => ids)),
   );
-  const enc = await gatherFields(kms, move.to, [{ value: draft, ids: [...draftIds] }, ...movedFields], call);
+  const enc = await combineSecretFields(
+    kms,
+    move.to,
+    [{ value: draft, ids: [...draftIds] }, ...movedFields],
+    call,
+  );
   const value = joinOutline(enc ?? draft, outline);
   checkStoredSize(value);
   return value;

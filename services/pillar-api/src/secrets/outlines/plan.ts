@@ -1,19 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { LIMITS, type Recipe } from '@colonnade/contracts';
-import { checkSent, invalidMarker, invalidOutline, readRecipe } from '@colonnade/merge';
-import { objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
+import { assertValidOutline, createMarkerError, createOutlineError, readRecipe } from '@colonnade/merge';
+import { stringifyOrdered, toOrderedObject, type Value, type ValueObject } from '@colonnade/value';
 import {
-  contentOf,
+  buildGenerateMarker,
+  createMarker,
   type FoundMarker,
+  getGeneratedState,
+  getMarkerContent,
+  getRecipe,
+  listMarkers,
+  listSealedFields,
   mapMarkers,
-  markerOf,
-  markersIn,
-  recipeOf,
-  sealedIn,
-  stateOf,
-  withState,
 } from '@colonnade/value/outline';
-import { isOtherCertificate, retireValue } from './made.ts';
+import { isDifferentCertificate, retireGeneratedValue } from './made.ts';
 
 /** The work that crypto-kms must do to write an outline. Planning it does not involve crypto-kms. */
 export type OutlinePlan = {
@@ -37,26 +37,26 @@ function newFieldId(): string {
  * @throws ColonnadeError `value_invalid`, naming the path
  */
 export function planOutline(sentOutline: Value, storedOutline: Value): OutlinePlan {
-  checkSent(sentOutline);
+  assertValidOutline(sentOutline);
   const storedMarkers = new Map(
-    markersIn(storedOutline).map((foundMarker) => [JSON.stringify(foundMarker.path), foundMarker]),
+    listMarkers(storedOutline).map((foundMarker) => [JSON.stringify(foundMarker.path), foundMarker]),
   );
-  const storedIds = new Set(sealedIn(storedOutline).map(({ id }) => id));
+  const storedIds = new Set(listSealedFields(storedOutline).map(({ id }) => id));
   const plan: Omit<OutlinePlan, 'outline'> = { set: [], generate: [], authorities: [] };
   const outline = mapMarkers(sentOutline, (foundMarker) => {
     const { tag, marker, path } = foundMarker;
     const storedMarker = storedMarkers.get(JSON.stringify(path));
     if (tag === '!generate') return planRecipe(foundMarker, storedMarker, plan);
-    if (tag === '!sealed' && !storedIds.has(contentOf(marker) as string))
-      throw invalidMarker(
+    if (tag === '!sealed' && !storedIds.has(getMarkerContent(marker) as string))
+      throw createMarkerError(
         foundMarker,
         'this pillar no longer has a secret field with this ID; read the pillar again, or use !secret',
       );
     if (tag !== '!secret') return marker;
-    if (contentOf(marker) === null) return resolveEmptySecret(foundMarker, storedMarker);
+    if (getMarkerContent(marker) === null) return resolveEmptySecret(foundMarker, storedMarker);
     const id = newFieldId();
-    plan.set.push({ id, value: contentOf(marker) });
-    return markerOf('!sealed', id);
+    plan.set.push({ id, value: getMarkerContent(marker) });
+    return createMarker('!sealed', id);
   });
   return { ...plan, outline };
 }
@@ -67,12 +67,12 @@ export function planOutline(sentOutline: Value, storedOutline: Value): OutlinePl
  */
 function resolveEmptySecret(foundMarker: FoundMarker, storedMarker: FoundMarker | undefined): Value {
   if (foundMarker.path.some((step) => typeof step === 'number'))
-    throw invalidMarker(
+    throw createMarkerError(
       foundMarker,
       'an empty !secret is not allowed in a list; keep the field with its !sealed ID, or provide its value',
     );
   if (storedMarker?.tag === '!sealed') return storedMarker.marker;
-  throw invalidMarker(
+  throw createMarkerError(
     foundMarker,
     'an empty !secret keeps a stored secret field, but there is none here; provide its value',
   );
@@ -87,21 +87,21 @@ function planRecipe(
   storedMarker: FoundMarker | undefined,
   plan: Omit<OutlinePlan, 'outline'>,
 ): Value {
-  const options = recipeOf(foundMarker.marker);
+  const options = getRecipe(foundMarker.marker);
   const recipe = readRecipe(foundMarker);
   const previousMarker = storedMarker?.tag === '!generate' ? storedMarker.marker : undefined;
   const isSame =
     previousMarker &&
-    recipeOf(previousMarker).type === recipe.type &&
-    recipeOf(previousMarker).per === recipe.per;
-  const keptState = isSame ? stateOf(previousMarker) : undefined;
-  const marker = withState(options, keptState ?? objectOf([['id', newFieldId()]]));
-  if (previousMarker && keptState && !isOtherCertificate(previousMarker, marker)) return marker;
+    getRecipe(previousMarker).type === recipe.type &&
+    getRecipe(previousMarker).per === recipe.per;
+  const keptState = isSame ? getGeneratedState(previousMarker) : undefined;
+  const marker = buildGenerateMarker(options, keptState ?? toOrderedObject([['id', newFieldId()]]));
+  if (previousMarker && keptState && !isDifferentCertificate(previousMarker, marker)) return marker;
   if (recipe.per === 'minion') {
     if (recipe.type === 'certificate') plan.authorities.push(recipe.ca);
     return marker;
   }
-  const emptiedMarker = retireValue(marker);
+  const emptiedMarker = retireGeneratedValue(marker);
   plan.generate.push({ recipe, marker: emptiedMarker });
   return emptiedMarker;
 }
@@ -116,9 +116,9 @@ const TAG_BYTES = 16;
 export function checkStoredSize(stored: Value): void {
   const { $enc, $outline = null } = stored as { $enc: { ct_b64: string }; $outline?: string };
   const bytes =
-    Buffer.byteLength(orderedText($outline)) + Buffer.byteLength($enc.ct_b64, 'base64') - TAG_BYTES;
+    Buffer.byteLength(stringifyOrdered($outline)) + Buffer.byteLength($enc.ct_b64, 'base64') - TAG_BYTES;
   if (bytes > LIMITS.valueBytes)
-    throw invalidOutline(
+    throw createOutlineError(
       `its size including secret fields is ${bytes} bytes, more than ${LIMITS.valueBytes}`,
     );
 }

@@ -1,9 +1,9 @@
-import { type Call, carryOutline, type PillarContext, readOutline } from '@colonnade/contracts';
-import { requireOutlinePlace } from '@colonnade/merge';
+import { type CallContext, copyOutline, type PillarContext, readOutline } from '@colonnade/contracts';
+import { assertOutlineAllowed } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { Kms } from '../../kms/kms.ts';
-import { resealOne } from '../seal.ts';
+import { resealPillar } from '../seal.ts';
 
 /**
  * Returns the value to store when a pillar moves, re-encrypted for its new location if necessary.
@@ -14,13 +14,13 @@ export async function relocateValue(
   principal: Principal,
   pillar: PillarContext & { value: Value; isSecret: boolean },
   to: PillarContext,
-  call: Call,
+  call: CallContext,
 ): Promise<Value> {
   if (!pillar.isSecret) return pillar.value;
   const outline = readOutline(pillar.value);
-  if (outline !== undefined) requireOutlinePlace(to);
-  if (outline?.sealed.length !== 0) return await resealOne(kms, principal, pillar, to, call);
+  if (outline !== undefined) assertOutlineAllowed(to);
+  if (outline?.sealed.length !== 0) return await resealPillar(kms, principal, pillar, to, call);
   // There is no secret to move, so no grant is needed.
   const [empty] = await kms.changeFields([{ context: to, set: [], generate: [] }], call);
-  return carryOutline(empty?.enc ?? null, pillar.value);
+  return copyOutline(empty?.enc ?? null, pillar.value);
 }

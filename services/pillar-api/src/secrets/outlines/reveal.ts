@@ -1,22 +1,22 @@
-import { type Call, ColonnadeError, type Outline, type PillarContext } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, type Outline, type PillarContext } from '@colonnade/contracts';
 import type { ValueType } from '@colonnade/value';
 import { type Value, ValueError } from '@colonnade/value';
 import {
-  contentOf,
+  describeFieldPath,
   findField,
-  generatedValueOf,
+  getGeneratedValue,
+  getMarkerContent,
+  getMarkerTag,
   isMarker,
+  listMarkers,
+  listSealedFields,
   mapMarkers,
-  markersIn,
+  outlineToValue,
   parsePath,
-  plainOf,
-  sealedIn,
-  showPath,
-  tagOf,
 } from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
 import type { Kms } from '../../kms/kms.ts';
-import { findTypes } from '../types.ts';
+import { fetchSecretTypes } from '../types.ts';
 
 /**
  * Returns a field of an outline with its secrets decrypted, along with their IDs. References remain markers. A field
@@ -26,29 +26,29 @@ import { findTypes } from '../types.ts';
  */
 export async function revealField(
   kms: Pick<Kms, 'openFields'>,
-  { principal, call }: { principal: Principal; call: Call },
+  { principal, call }: { principal: Principal; call: CallContext },
   pillar: PillarContext & { value: Value },
   outline: Outline,
   field: string,
 ): Promise<{ value: Value; ids: string[] }> {
   const resolvedOutline = mapMarkers(
     outline.value,
-    ({ tag, marker }) => (tag === '!generate' && generatedValueOf(marker)) || marker,
+    ({ tag, marker }) => (tag === '!generate' && getGeneratedValue(marker)) || marker,
   );
-  const keys = readFieldPath(field);
+  const keys = parseFieldPath(field);
   const match = findField(resolvedOutline, keys);
   if (match === undefined)
-    throw new ColonnadeError('unprocessable', `field: the pillar has no field ${showPath(keys)}`, {
+    throw new ColonnadeError('unprocessable', `field: the pillar has no field ${describeFieldPath(keys)}`, {
       field: 'field',
     });
-  const ids = [...new Set(sealedIn(match.value).map(({ id }) => id))];
+  const ids = [...new Set(listSealedFields(match.value).map(({ id }) => id))];
   if (ids.length === 0)
-    throw new ColonnadeError('conflict', `${showPath(keys)} ${explainMissingSecret(match.value)}`);
+    throw new ColonnadeError('conflict', `${describeFieldPath(keys)} ${explainMissingSecret(match.value)}`);
   const plaintexts = await kms.openFields(principal, pillar, ids, call);
   const filled = mapMarkers(match.value, ({ tag, marker }) =>
-    tag === '!sealed' ? (plaintexts[contentOf(marker) as string] ?? null) : marker,
+    tag === '!sealed' ? (plaintexts[getMarkerContent(marker) as string] ?? null) : marker,
   );
-  return { value: plainOf(filled) ?? filled, ids };
+  return { value: outlineToValue(filled) ?? filled, ids };
 }
 
 /**
@@ -60,20 +60,20 @@ export async function findFieldType(
   pillar: PillarContext & { value: Value },
   outline: Outline,
   path: string,
-  call: Call,
+  call: CallContext,
 ): Promise<ValueType | null> {
-  const marker = findField(outline.value, readFieldPath(path))?.value;
-  if (!isMarker(marker) || tagOf(marker) !== '!sealed') return null;
-  const [type = null] = await findTypes(
+  const marker = findField(outline.value, parseFieldPath(path))?.value;
+  if (!isMarker(marker) || getMarkerTag(marker) !== '!sealed') return null;
+  const [type = null] = await fetchSecretTypes(
     kms,
-    [{ context: pillar, value: pillar.value, field: String(contentOf(marker)) }],
+    [{ context: pillar, value: pillar.value, field: String(getMarkerContent(marker)) }],
     call,
   );
   return type === 'mapping' ? null : type;
 }
 
 /** @throws ColonnadeError `unprocessable` */
-export function readFieldPath(field: string): string[] {
+export function parseFieldPath(field: string): string[] {
   try {
     return parsePath(field);
   } catch (error) {
@@ -83,7 +83,7 @@ export function readFieldPath(field: string): string[] {
 }
 
 function explainMissingSecret(field: Value): string {
-  const tags = new Set(markersIn(field).map(({ tag }) => tag));
+  const tags = new Set(listMarkers(field).map(({ tag }) => tag));
   if (tags.has('!generate')) return "is generated for each minion: reveal a minion's own value";
   if (tags.has('!secret-ref') || tags.has('!secret-text'))
     return 'only refers to a secret: reveal its target';

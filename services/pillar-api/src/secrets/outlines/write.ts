@@ -1,20 +1,27 @@
 import {
-  type Call,
+  type CallContext,
   ColonnadeError,
+  getSealedPart,
   isWholeSecret,
   joinOutline,
   type PillarContext,
   readOutline,
-  sealedPart,
 } from '@colonnade/contracts';
-import { checkSent, requireOutlinePlace } from '@colonnade/merge';
-import { canonicalText, type Value } from '@colonnade/value';
-import { isMarker, isScalarTag, outlineOf, plainOf, sealedIn, tagOf } from '@colonnade/value/outline';
+import { assertOutlineAllowed, assertValidOutline } from '@colonnade/merge';
+import { stringifyCanonical, type Value } from '@colonnade/value';
+import {
+  getMarkerTag,
+  isMarker,
+  isScalarTag,
+  listSealedFields,
+  outlineToValue,
+  valueToOutline,
+} from '@colonnade/value/outline';
 import type { Principal } from '../../auth/authenticate.ts';
-import { requireOn } from '../../auth/rights.ts';
+import { requirePermissionOn } from '../../auth/rights.ts';
 import type { Kms } from '../../kms/kms.ts';
 import { checkPlainValue } from '../pillar-value.ts';
-import { fillMade, recipeAt } from './made.ts';
+import { fillGeneratedValues, resolveRecipeForScope } from './made.ts';
 import { checkStoredSize, type OutlinePlan, planOutline } from './plan.ts';
 
 type StoredValue = { value: Value; isSecret: boolean };
@@ -32,29 +39,30 @@ export type OutlineWrite = StoredValue & {
  */
 export async function prepareOutline(
   kms: Pick<Kms, 'changeFields' | 'listAuthorities'>,
-  { principal, call }: { principal: Principal; call: Call },
+  { principal, call }: { principal: Principal; call: CallContext },
   context: PillarContext,
   stored: StoredValue | undefined,
   input: { outline: Value; hidden?: boolean | undefined },
 ): Promise<OutlineWrite> {
-  checkSent(input.outline);
+  assertValidOutline(input.outline);
   // Replacing a whole secret with an outline needs the same permission as `unseal`.
-  if (stored !== undefined && isWholeSecret(stored)) await requireOn(principal, 'secret:reveal', context);
+  if (stored !== undefined && isWholeSecret(stored))
+    await requirePermissionOn(principal, 'secret:reveal', context);
   const before = stored && readOutline(stored.value);
   const hidden = input.hidden ?? before?.hidden ?? false;
   const plan = planOutline(input.outline, before?.value ?? null);
 
-  const plain = hidden ? undefined : plainOf(plan.outline);
+  const plain = hidden ? undefined : outlineToValue(plan.outline);
   if (plain !== undefined) {
     checkPlainValue(plain);
     return { value: plain, isSecret: false, purgesHistory: false };
   }
-  requireOutlinePlace(context);
+  assertOutlineAllowed(context);
   await requireAuthorities(kms, plan.authorities, call);
   const { enc, outline } = await sealFields(kms, context, before && stored?.value, plan, call);
   const value = joinOutline(enc, { value: outline, hidden });
   checkStoredSize(value);
-  return { value, isSecret: true, purgesHistory: wasPlain(plan.set, stored) };
+  return { value, isSecret: true, purgesHistory: wasStoredAsPlain(plan.set, stored) };
 }
 
 /**
@@ -66,20 +74,20 @@ export async function sealFields(
   context: PillarContext,
   stored: Value | undefined,
   { outline, set, generate }: OutlinePlan,
-  call: Call,
+  call: CallContext,
 ): Promise<{ enc: Value; outline: Value }> {
   const storedIds = new Set(readOutline(stored ?? null)?.sealed.map(({ id }) => id));
-  const ids = [...new Set(sealedIn(outline).map(({ id }) => id))].filter((id) => storedIds.has(id));
+  const ids = [...new Set(listSealedFields(outline).map(({ id }) => id))].filter((id) => storedIds.has(id));
   const isSame = set.length === 0 && generate.length === 0 && ids.length === storedIds.size;
   if (stored !== undefined && isSame) return { enc: stored, outline };
-  const keep = ids.length === 0 ? undefined : { enc: sealedPart(stored ?? null), ids };
-  const recipes = generate.map(({ recipe }) => recipeAt(recipe, context));
+  const keep = ids.length === 0 ? undefined : { enc: getSealedPart(stored ?? null), ids };
+  const recipes = generate.map(({ recipe }) => resolveRecipeForScope(recipe, context));
   const [{ enc = null, made = [] } = {}] = await kms.changeFields(
     [{ context, keep, set, generate: recipes }],
     call,
   );
   const markers = generate.map(({ marker }) => marker);
-  return { enc, outline: fillMade(outline, markers, made) };
+  return { enc, outline: fillGeneratedValues(outline, markers, made) };
 }
 
 /**
@@ -89,7 +97,7 @@ export async function sealFields(
 export async function requireAuthorities(
   kms: Pick<Kms, 'listAuthorities'>,
   names: readonly string[],
-  call: Call,
+  call: CallContext,
 ) {
   const authorityNames = names.length === 0 ? [] : (await kms.listAuthorities(call)).map(({ name }) => name);
   const unknownName = names.find((name) => !authorityNames.includes(name));
@@ -99,19 +107,19 @@ export async function requireAuthorities(
 }
 
 /** Whether a new secret equals a plain value in the last version. */
-export function wasPlain(set: OutlinePlan['set'], stored: StoredValue | undefined): boolean {
+export function wasStoredAsPlain(set: OutlinePlan['set'], stored: StoredValue | undefined): boolean {
   if (stored === undefined || set.length === 0 || isWholeSecret(stored)) return false;
-  return set.some(readableIn(readOutline(stored.value)?.value ?? outlineOf(stored.value)));
+  return set.some(createPlainValueMatcher(readOutline(stored.value)?.value ?? valueToOutline(stored.value)));
 }
 
 /** Returns a function that tests whether a secret field equals a plain value in this outline. */
-export function readableIn(outline: Value): (field: { value: Value }) => boolean {
+export function createPlainValueMatcher(outline: Value): (field: { value: Value }) => boolean {
   const plainScalars = new Set(listScalars(outline));
   return ({ value }) => plainScalars.has(formatScalar(value));
 }
 
 function listScalars(outline: Value): string[] {
-  if (typeof outline !== 'object' || outline === null || isScalarTag(tagOf(outline)))
+  if (typeof outline !== 'object' || outline === null || isScalarTag(getMarkerTag(outline)))
     return [formatScalar(outline)];
   return isMarker(outline) ? [] : Object.values(outline).flatMap(listScalars);
 }
@@ -121,5 +129,5 @@ function listScalars(outline: Value): string[] {
  * number.
  */
 function formatScalar(scalar: Value): string {
-  return typeof scalar === 'string' ? scalar : canonicalText(scalar);
+  return typeof scalar === 'string' ? scalar : stringifyCanonical(scalar);
 }

@@ -1,7 +1,7 @@
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { type HeldLease, holdLease } from '@colonnade/service-kit/jobs';
-import { barredKids, type Key } from './plan.ts';
+import { type KmsKey, listBarredKids } from './plan.ts';
 
 /** These errors mean that the KMS changed nothing. */
 const REFUSAL_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -19,9 +19,9 @@ const LEASE_MS = 10_000;
  * @param readKey reads the key from the KMS
  * @throws ColonnadeError `conflict` during another such request; errors from the store or the KMS
  */
-export async function closeInStep(
+export async function setMinKeyVersion(
   store: Pick<EstateStore, 'readClosedKids' | 'closeKids' | 'acquireLease' | 'releaseLease'>,
-  readKey: () => Promise<Pick<Key, 'versions' | 'min_version'>>,
+  readKey: () => Promise<Pick<KmsKey, 'versions' | 'min_version'>>,
   version: number,
   updateKms: () => Promise<unknown>,
 ): Promise<void> {
@@ -34,11 +34,11 @@ export async function closeInStep(
   if (version < key.min_version) {
     await updateKms();
     lease.check();
-    await store.closeKids(barredKids(key, version));
+    await store.closeKids(listBarredKids(key, version));
     return;
   }
   const before = await store.readClosedKids();
-  await store.closeKids(barredKids(key, version));
+  await store.closeKids(listBarredKids(key, version));
   try {
     await updateKms();
   } catch (error) {

@@ -8,7 +8,7 @@ import {
   openSqliteStore,
   type RewrapProgress,
 } from '@colonnade/estate-store';
-import { untilAborted } from '@colonnade/service-kit';
+import { waitForAbort } from '@colonnade/service-kit';
 import { holdLease, type LeaseStore } from '@colonnade/service-kit/jobs';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../../test/support/temp.ts';
@@ -50,7 +50,7 @@ describe('the rewrap lease', () => {
     await store.releaseLease(NAME, 'this');
     assert.equal(await isFree(), true);
     t.mock.timers.tick(TTL_MS / 4);
-    await untilAborted(lease.lost);
+    await waitForAbort(lease.lost);
     assert.throws(() => lease.check(), { code: 'conflict' });
     await store.releaseLease(NAME, 'another');
   });

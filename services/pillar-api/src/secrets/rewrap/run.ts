@@ -1,9 +1,9 @@
 import { startCall } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
 import { pause } from '@colonnade/service-kit';
-import type { Round } from '@colonnade/service-kit/jobs';
+import type { JobRound } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../../kms/kms.ts';
-import type { Events } from '../../telemetry.ts';
+import type { Telemetry } from '../../telemetry.ts';
 import { rewrapRows } from './step.ts';
 
 /** The maximum number of values per step, which keeps each transaction to a few milliseconds. */
@@ -12,10 +12,10 @@ const KMS_BUDGET_MS = 10_000;
 /** How often progress is saved. */
 const SAVE_INTERVAL_MS = 1000;
 
-export type RunDeps = Round & {
+export type RewrapPassDeps = JobRound & {
   store: Pick<EstateStore, 'listSealed' | 'swapSealed' | 'writeRewrap'>;
   kms: Pick<Kms, 'rewrap' | 'check'>;
-  events: Pick<Events, 'rewrapped' | 'rewrapFaulty'>;
+  events: Pick<Telemetry, 'rewrapped' | 'rewrapFaulty'>;
   /** The maximum number of values to rewrap per second. */
   perSecond: number;
 };
@@ -29,7 +29,7 @@ export type RunDeps = Round & {
 export async function rewrapAll(
   kids: readonly string[],
   progress: RewrapProgress,
-  deps: RunDeps,
+  deps: RewrapPassDeps,
 ): Promise<RewrapProgress> {
   // Size the steps so that the pause after each is at most a second.
   const limit = Math.max(1, Math.min(STEP_ROWS, deps.perSecond));

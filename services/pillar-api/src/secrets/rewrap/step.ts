@@ -1,11 +1,17 @@
-import { type Call, ColonnadeError, ENC_MARKER, type ErrorCode, quantity } from '@colonnade/contracts';
+import {
+  type CallContext,
+  ColonnadeError,
+  ENC_MARKER,
+  type ErrorCode,
+  formatQuantity,
+} from '@colonnade/contracts';
 import type { EstateStore, SealedRow } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Kms } from '../../kms/kms.ts';
-import { checkCount, findUndecryptable, toWire } from '../../kms/kms-check.ts';
+import { assertItemCount, findUndecryptable, toWireContext } from '../../kms/kms-check.ts';
 
 type WrappedDek = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: string };
-export type Failed = { pid: string; code: ErrorCode };
+export type RewrapFailure = { pid: string; code: ErrorCode };
 
 /**
  * Moves stored values to the active key version by having crypto-kms rewrap their DEKs. A value is swapped only if it
@@ -19,18 +25,18 @@ export async function rewrapRows(
     store,
     kms,
     call,
-  }: { store: Pick<EstateStore, 'swapSealed'>; kms: Pick<Kms, 'rewrap' | 'check'>; call: Call },
-): Promise<{ swapped: number; failed: readonly Failed[] }> {
-  const failed: Failed[] = [];
+  }: { store: Pick<EstateStore, 'swapSealed'>; kms: Pick<Kms, 'rewrap' | 'check'>; call: CallContext },
+): Promise<{ swapped: number; failed: readonly RewrapFailure[] }> {
+  const failed: RewrapFailure[] = [];
   const validRows = rows.flatMap((row) => {
     const wrapping = parseWrappedDek(row.value);
     if (wrapping === undefined) failed.push({ pid: row.pid, code: 'value_invalid' });
     return wrapping === undefined ? [] : [{ row, wrapping }];
   });
   if (validRows.length === 0) return { swapped: 0, failed };
-  const requestItems = validRows.map(({ row, wrapping }) => ({ ...wrapping, context: toWire(row) }));
+  const requestItems = validRows.map(({ row, wrapping }) => ({ ...wrapping, context: toWireContext(row) }));
   const { items } = await kms.rewrap({ items: requestItems }, call);
-  checkCount(items, validRows);
+  assertItemCount(items, validRows);
   const rewrapped = validRows.flatMap(({ row }, i) => {
     const item = items[i];
     if (item?.ok === true) return [{ context: row, value: withWrappedDek(row.value, item.result) }];
@@ -60,7 +66,7 @@ export async function rewrapRows(
 async function assertAlreadyUndecryptable(
   kms: Pick<Kms, 'check'>,
   rows: readonly SealedRow[],
-  call: Call,
+  call: CallContext,
 ): Promise<void> {
   const undecryptableIndexes = await findUndecryptable(
     kms,
@@ -70,7 +76,7 @@ async function assertAlreadyUndecryptable(
   if (undecryptableIndexes.size === rows.length) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms rewrapped ${quantity(rows.length - undecryptableIndexes.size, 'value')} that it cannot decrypt again; such values are left unchanged. Check that all its processes have the same keys`,
+    `crypto-kms rewrapped ${formatQuantity(rows.length - undecryptableIndexes.size, 'value')} that it cannot decrypt again; such values are left unchanged. Check that all its processes have the same keys`,
   );
 }
 

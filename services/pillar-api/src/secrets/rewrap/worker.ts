@@ -1,19 +1,19 @@
 import type { Auditor } from '@colonnade/audit';
-import { type Call, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
+import { type CallContext, ColonnadeError, startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore, RewrapProgress } from '@colonnade/estate-store';
-import type { Round } from '@colonnade/service-kit/jobs';
+import type { JobRound } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../../kms/kms.ts';
-import type { Events } from '../../telemetry.ts';
+import type { Telemetry } from '../../telemetry.ts';
 import {
-  activeKid,
-  barredKids,
-  countLeft,
+  countValuesToRewrap,
   findKey,
-  isDue,
-  type Key,
-  kidsToRewrap,
-  pendingVersion,
-  sealsValues,
+  findPendingVersion,
+  getActiveKid,
+  isEncryptionKey,
+  isRewrapDue,
+  type KmsKey,
+  listBarredKids,
+  listKidsToRewrap,
 } from './plan.ts';
 import { rewrapAll } from './run.ts';
 
@@ -25,32 +25,32 @@ export type RewrapSettings = {
 };
 
 export type RewrapStatus = {
-  key: Key;
+  key: KmsKey;
   kid: string;
   left: number;
-  pending: Key['versions'][number] | undefined;
+  pending: KmsKey['versions'][number] | undefined;
   run: RewrapProgress | undefined;
 };
 
 /** Moves stored values to the active key version. During a rotation, a run waits for the new version. */
-export type Rewrap = {
+export type RewrapWorker = {
   /**
    * Whether a run was requested, was left unfinished, or is due on schedule.
    * @throws the same errors as `status`
    */
   isDue(): Promise<boolean>;
   /** Runs one round of the job. Call it after `isDue`, while holding the lease. */
-  run(round: Round): Promise<void>;
+  run(round: JobRound): Promise<void>;
   /**
    * Reads the current status, uncached.
    * @throws ColonnadeError `not_found`, `kms_unavailable`, `unavailable`
    */
-  status(name: string, call: Call): Promise<RewrapStatus>;
+  status(name: string, call: CallContext): Promise<RewrapStatus>;
   /**
    * Requests a run without waiting for it. A run already in progress is left alone.
    * @throws the same errors as `status`
    */
-  start(name: string, requestedBy: string, call: Call): Promise<RewrapStatus>;
+  start(name: string, requestedBy: string, call: CallContext): Promise<RewrapStatus>;
 };
 
 const BUDGET_MS = 10_000;
@@ -68,26 +68,27 @@ type Deps = {
   >;
   kms: Pick<Kms, 'rewrap' | 'check' | 'listKeys'>;
   auditor: Auditor;
-  events: Pick<Events, 'rewrapped' | 'rewrapFaulty' | 'rewrapEnded' | 'rewrapLeft' | 'keysReopened'>;
+  events: Pick<Telemetry, 'rewrapped' | 'rewrapFaulty' | 'rewrapEnded' | 'rewrapLeft' | 'keysReopened'>;
   wake(): void;
 };
 
-export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
+export function createRewrapWorker(settings: RewrapSettings, deps: Deps): RewrapWorker {
   const { store } = deps;
   let lastCheckMs = Number.NEGATIVE_INFINITY;
   /** The key that `isDue` has found for the next round. */
-  let dueKey: Key | undefined;
+  let dueKey: KmsKey | undefined;
 
-  const status = async (name: string, call: Call): Promise<RewrapStatus> => {
+  const status = async (name: string, call: CallContext): Promise<RewrapStatus> => {
     const key = findKey(await deps.kms.listKeys(call), name);
-    if (!sealsValues(key))
+    if (!isEncryptionKey(key))
       throw new ColonnadeError(
         'not_found',
         `the key ${name} is used only for signing: there is nothing to rewrap`,
       );
-    const [kid, pending] = [activeKid(key) ?? '', pendingVersion(key, Date.now())];
+    const [kid, pending] = [getActiveKid(key) ?? '', findPendingVersion(key, Date.now())];
     const usageByKid = await store.countKeyUse();
-    const left = countLeft(key, usageByKid) + (pending === undefined ? 0 : (usageByKid.get(kid) ?? 0));
+    const left =
+      countValuesToRewrap(key, usageByKid) + (pending === undefined ? 0 : (usageByKid.get(kid) ?? 0));
     return { key, kid, left, pending, run: await store.readRewrap() };
   };
   return {
@@ -124,17 +125,20 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
 }
 
 /** Returns the key that encrypts values, unless it is being rotated. */
-async function readSettledKey(kms: Deps['kms']): Promise<Key | undefined> {
-  const key = (await kms.listKeys(startCall(BUDGET_MS))).find(sealsValues);
-  return key && pendingVersion(key, Date.now()) === undefined ? key : undefined;
+async function readSettledKey(kms: Deps['kms']): Promise<KmsKey | undefined> {
+  const key = (await kms.listKeys(startCall(BUDGET_MS))).find(isEncryptionKey);
+  return key && findPendingVersion(key, Date.now()) === undefined ? key : undefined;
 }
 
 /**
  * Marks the barred key versions in the store again, because a restored store is missing any that were barred after its
  * backup.
  */
-async function closeBarredKids(key: Key, { store, events }: Pick<Deps, 'store' | 'events'>): Promise<void> {
-  const barred = barredKids(key);
+async function closeBarredKids(
+  key: KmsKey,
+  { store, events }: Pick<Deps, 'store' | 'events'>,
+): Promise<void> {
+  const barred = listBarredKids(key);
   const closed = await store.readClosedKids();
   if (barred.every((kid) => closed.includes(kid))) return;
   try {
@@ -146,16 +150,16 @@ async function closeBarredKids(key: Key, { store, events }: Pick<Deps, 'store' |
   }
 }
 
-type RunDeps = Deps & RewrapSettings & Round;
+type RunDeps = Deps & RewrapSettings & JobRound;
 
-async function rewrapIfDue(key: Key, lastRun: RewrapProgress | undefined, deps: RunDeps): Promise<void> {
+async function rewrapIfDue(key: KmsKey, lastRun: RewrapProgress | undefined, deps: RunDeps): Promise<void> {
   const { store, signal } = deps;
   const usageByKid = await store.countKeyUse();
-  const left = countLeft(key, usageByKid);
+  const left = countValuesToRewrap(key, usageByKid);
   deps.events.rewrapLeft({ left });
-  const kid = activeKid(key) ?? '';
+  const kid = getActiveKid(key) ?? '';
   const isUnfinished = lastRun !== undefined && lastRun.finishedAtMs === undefined;
-  if (!isUnfinished && !isDue(lastRun, kid, left)) return;
+  if (!isUnfinished && !isRewrapDue(lastRun, kid, left)) return;
   const startedRun = isUnfinished ? { ...lastRun, kid } : createRun(key, 'pillar-api', left);
   await store.writeRewrap(startedRun);
   const span = deps.auditor.begin(toAuditRequest(startedRun));
@@ -163,13 +167,13 @@ async function rewrapIfDue(key: Key, lastRun: RewrapProgress | undefined, deps: 
   let run = startedRun;
   for (let before = -1; run.rewrapped > before && !signal.aborted; ) {
     before = run.rewrapped;
-    run = await rewrapAll(kidsToRewrap(key, await store.countKeyUse()), { ...run, failed: 0 }, deps);
+    run = await rewrapAll(listKidsToRewrap(key, await store.countKeyUse()), { ...run, failed: 0 }, deps);
   }
   if (signal.aborted) return;
   // If the key was rotated meanwhile, leave the run unfinished, so that it continues with the new version.
   const latestKey = await readSettledKey(deps.kms);
-  if (latestKey === undefined || activeKid(latestKey) !== kid) return;
-  const remaining = countLeft(key, await store.countKeyUse());
+  if (latestKey === undefined || getActiveKid(latestKey) !== kid) return;
+  const remaining = countValuesToRewrap(key, await store.countKeyUse());
   const finishedRun = { ...run, left: remaining, updatedAtMs: Date.now(), finishedAtMs: Date.now() };
   await store.writeRewrap(finishedRun);
   deps.events.rewrapLeft({ left: remaining });
@@ -182,11 +186,11 @@ async function rewrapIfDue(key: Key, lastRun: RewrapProgress | undefined, deps: 
   await span.complete({ code: 200, annotations });
 }
 
-function createRun(key: Key, requestedBy: string, left: number): RewrapProgress {
+function createRun(key: KmsKey, requestedBy: string, left: number): RewrapProgress {
   const nowMs = Date.now();
   return {
     key: key.name,
-    kid: activeKid(key) ?? '',
+    kid: getActiveKid(key) ?? '',
     by: requestedBy,
     startedAtMs: nowMs,
     updatedAtMs: nowMs,

@@ -1,6 +1,6 @@
 // Go parses certificates more strictly than OpenSSL, and kube-apiserver exits if it cannot parse one of its CAs.
 // test/go-x509.soak.test.ts compares the rules in this folder with Go's own.
-import { Der, field, group, refuseUnless, TAG, Unparsable } from './der.ts';
+import { assertParsable, constructedTag, DerReader, primitiveTag, TAG, Unparsable } from './der.ts';
 import { checkExtensions } from './extensions.ts';
 import { checkName } from './names.ts';
 import { checkPublicKey, readAlgorithm } from './public-key.ts';
@@ -12,9 +12,9 @@ const TIME_PATTERN = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)?(?:Z|[+-](?!0000)(?
  * Explains why Go's `crypto/x509` cannot parse a certificate, in words such as "has a negative serial number".
  * @returns undefined if it can
  */
-export function whyGoRefuses(der: Buffer): string | undefined {
+export function findGoParseProblem(der: Buffer): string | undefined {
   try {
-    checkCertificate(new Der(der, 'structure'));
+    checkCertificate(new DerReader(der, 'structure'));
     return undefined;
   } catch (error) {
     if (error instanceof Unparsable) return error.message;
@@ -22,17 +22,17 @@ export function whyGoRefuses(der: Buffer): string | undefined {
   }
 }
 
-function checkCertificate(input: Der): void {
+function checkCertificate(input: DerReader): void {
   const certificate = input.read(TAG.sequence);
   input.expect(input.isEmpty);
   const tbsCertificate = certificate.read(TAG.sequence);
-  const versionField = tbsCertificate.optional(group(0));
+  const versionField = tbsCertificate.optional(constructedTag(0));
   const version = 1n + (versionField?.integer() ?? 0n);
   tbsCertificate.expect(versionField?.isEmpty ?? true);
-  refuseUnless(version >= 1n && version <= 3n, 'has an unknown version');
-  refuseUnless(tbsCertificate.integer() >= 0n, 'has a negative serial number');
+  assertParsable(version >= 1n && version <= 3n, 'has an unknown version');
+  assertParsable(tbsCertificate.integer() >= 0n, 'has a negative serial number');
   const algorithm = tbsCertificate.read(TAG.sequence, 'signature algorithm');
-  refuseUnless(
+  assertParsable(
     algorithm.rest.equals(certificate.read(TAG.sequence).rest),
     'names two different signature algorithms',
   );
@@ -45,12 +45,12 @@ function checkCertificate(input: Der): void {
   checkName(tbsCertificate, 'subject');
   checkPublicKey(tbsCertificate.read(TAG.sequence, 'public key'));
   if (version === 1n) return;
-  for (const uniqueId of [field(1), field(2)]) tbsCertificate.optional(uniqueId);
-  const extensions = version === 3n ? tbsCertificate.optional(group(3)) : undefined;
+  for (const uniqueId of [primitiveTag(1), primitiveTag(2)]) tbsCertificate.optional(uniqueId);
+  const extensions = version === 3n ? tbsCertificate.optional(constructedTag(3)) : undefined;
   if (extensions !== undefined) checkExtensions(extensions.read(TAG.sequence, 'extensions'));
 }
 
-function checkTime(validity: Der): void {
+function checkTime(validity: DerReader): void {
   const isShort = validity.isAt(UTC_TIME);
   const text = isShort ? `20${validity.read(UTC_TIME).text}` : validity.read(GENERALIZED_TIME).text;
   const [, year, month, day, hour, minute, second = isShort ? '00' : ''] = TIME_PATTERN.exec(text) ?? [];

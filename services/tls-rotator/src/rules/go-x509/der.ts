@@ -11,19 +11,19 @@ export const TAG = {
 } as const;
 
 /** The tag of a numbered field that holds a plain value. */
-export const field = (number: number): number => 0x80 + number;
+export const primitiveTag = (number: number): number => 0x80 + number;
 /** The tag of a numbered field that holds other elements. */
-export const group = (number: number): number => 0xa0 + number;
+export const constructedTag = (number: number): number => 0xa0 + number;
 
 /** The message completes a sentence about the certificate, and never quotes its contents. */
 export class Unparsable extends Error {}
 
-export function refuseUnless(isValid: boolean, problem: string): asserts isValid {
+export function assertParsable(isValid: boolean, problem: string): asserts isValid {
   if (!isValid) throw new Unparsable(problem);
 }
 
 /** Reads elements in strict DER. OpenSSL also accepts the looser BER, but Go does not. */
-export class Der {
+export class DerReader {
   /** The bytes that have not been read yet. */
   rest: Buffer;
   readonly #part: string;
@@ -44,14 +44,14 @@ export class Der {
   }
 
   expect(isValid: boolean): void {
-    refuseUnless(isValid, `has an encoding error in its ${this.#part}`);
+    assertParsable(isValid, `has an encoding error in its ${this.#part}`);
   }
 
   isAt(tag: number): boolean {
     return this.rest[0] === tag;
   }
 
-  any(part = this.#part): { tag: number; body: Der } {
+  any(part = this.#part): { tag: number; body: DerReader } {
     const { rest } = this;
     const [tag = 0, lengthByte = 0] = rest;
     const lengthSize = lengthByte < 0x80 ? 0 : lengthByte - 0x80;
@@ -61,21 +61,21 @@ export class Der {
     const isShortest = lengthSize === 0 || (length >= 0x80 && rest[2] !== 0);
     this.expect(isShortest && rest.length >= start + length);
     this.rest = rest.subarray(start + length);
-    return { tag, body: new Der(rest.subarray(start, start + length), part) };
+    return { tag, body: new DerReader(rest.subarray(start, start + length), part) };
   }
 
-  read(tag: number, part = this.#part): Der {
+  read(tag: number, part = this.#part): DerReader {
     this.expect(this.isAt(tag));
     return this.any(part).body;
   }
 
-  optional(tag: number): Der | undefined {
+  optional(tag: number): DerReader | undefined {
     return this.isAt(tag) ? this.read(tag) : undefined;
   }
 
   /** Reads all remaining elements, which must have this tag. */
-  list(tag: number): Der[] {
-    const items: Der[] = [];
+  list(tag: number): DerReader[] {
+    const items: DerReader[] = [];
     while (!this.isEmpty) items.push(this.read(tag));
     return items;
   }
@@ -118,7 +118,7 @@ export class Der {
       this.expect(partial > 0n || byte !== 0x80);
       partial = partial * 128n + BigInt(byte % 128);
       if (byte >= 0x80) continue;
-      refuseUnless(
+      assertParsable(
         !isLimited || partial < 2n ** 31n,
         `has an OID with too large a number in its ${this.#part}`,
       );

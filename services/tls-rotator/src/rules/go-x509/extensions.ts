@@ -1,9 +1,9 @@
-import { Der, field, group, refuseUnless, TAG } from './der.ts';
+import { assertParsable, constructedTag, DerReader, primitiveTag, TAG } from './der.ts';
 import { checkAlternativeNames, checkConstraint } from './names.ts';
 
-type Rule = { name: string; neverCritical?: true; check(value: Der): void };
+type Rule = { name: string; neverCritical?: true; check(value: DerReader): void };
 
-const readItems = (value: Der, tag: number = TAG.sequence) => value.read(TAG.sequence).list(tag);
+const readItems = (value: DerReader, tag: number = TAG.sequence) => value.read(TAG.sequence).list(tag);
 
 /** The extensions that Go looks into, by OID. It accepts any contents in the others. */
 const RULES: Readonly<Record<string, Rule>> = {
@@ -22,16 +22,18 @@ const RULES: Readonly<Record<string, Rule>> = {
     check(value) {
       const fields = value.read(TAG.sequence);
       fields.flag();
-      if (fields.isAt(TAG.integer)) refuseUnless(fields.int64() >= 0n, 'has a negative path length');
+      if (fields.isAt(TAG.integer)) assertParsable(fields.int64() >= 0n, 'has a negative path length');
     },
   },
   '2.5.29.30': {
     name: 'name constraints',
     check(value) {
       const fields = value.read(TAG.sequence);
-      const subtrees = [0, 1].flatMap((number) => fields.optional(group(number))?.list(TAG.sequence) ?? []);
+      const subtrees = [0, 1].flatMap(
+        (number) => fields.optional(constructedTag(number))?.list(TAG.sequence) ?? [],
+      );
       value.expect(value.isEmpty && fields.isEmpty);
-      refuseUnless(subtrees.length > 0, 'has empty name constraints');
+      assertParsable(subtrees.length > 0, 'has empty name constraints');
       for (const subtree of subtrees) checkConstraint(subtree);
     },
   },
@@ -39,8 +41,8 @@ const RULES: Readonly<Record<string, Rule>> = {
     name: 'CRL distribution points',
     check(value) {
       for (const point of readItems(value)) {
-        const names = point.optional(group(0))?.read(group(0));
-        while (names?.isAt(field(6))) names.any();
+        const names = point.optional(constructedTag(0))?.read(constructedTag(0));
+        while (names?.isAt(primitiveTag(6))) names.any();
       }
     },
   },
@@ -48,7 +50,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     name: 'certificate policies',
     check(value) {
       const ids = readItems(value).map((policy) => policy.oid({ isLimited: false }));
-      refuseUnless(new Set(ids).size === ids.length, 'lists a certificate policy twice');
+      assertParsable(new Set(ids).size === ids.length, 'lists a certificate policy twice');
     },
   },
   '2.5.29.33': {
@@ -63,13 +65,13 @@ const RULES: Readonly<Record<string, Rule>> = {
   '2.5.29.35': {
     name: 'authority key identifier',
     neverCritical: true,
-    check: (value) => value.read(TAG.sequence).optional(field(0)),
+    check: (value) => value.read(TAG.sequence).optional(primitiveTag(0)),
   },
   '2.5.29.36': {
     name: 'policy constraints',
     check(value) {
       const fields = value.read(TAG.sequence);
-      for (const tag of [field(0), field(1)]) if (fields.isAt(tag)) fields.int64(tag);
+      for (const tag of [primitiveTag(0), primitiveTag(1)]) if (fields.isAt(tag)) fields.int64(tag);
     },
   },
   '2.5.29.37': {
@@ -86,23 +88,23 @@ const RULES: Readonly<Record<string, Rule>> = {
     check(value) {
       for (const access of readItems(value)) {
         access.oid();
-        access.optional(field(6));
+        access.optional(primitiveTag(6));
       }
     },
   },
 };
 
-export function checkExtensions(extensions: Der): void {
+export function checkExtensions(extensions: DerReader): void {
   const seen = new Set<string>();
   for (const extension of extensions.list(TAG.sequence)) {
     const id = extension.oid();
     const isCritical = extension.flag();
     const { rest } = extension.read(TAG.octets);
-    refuseUnless(!seen.has(id), `has the extension ${id} twice`);
+    assertParsable(!seen.has(id), `has the extension ${id} twice`);
     seen.add(id);
     const rule = RULES[id];
     if (rule === undefined) continue;
-    refuseUnless(!(isCritical && rule.neverCritical), `marks its ${rule.name} as critical`);
-    rule.check(new Der(rest, rule.name));
+    assertParsable(!(isCritical && rule.neverCritical), `marks its ${rule.name} as critical`);
+    rule.check(new DerReader(rest, rule.name));
   }
 }

@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
 import { isIP, isIPv6 } from 'node:net';
-import { type Der, field, refuseUnless, TAG } from './der.ts';
+import { assertParsable, type DerReader, primitiveTag, TAG } from './der.ts';
 
-type Rules = Readonly<Record<number, (value: Der) => boolean>>;
+type Rules = Readonly<Record<number, (value: DerReader) => boolean>>;
 
-const [EMAIL, DNS, URI, IP] = [field(1), field(2), field(6), field(7)];
+const [EMAIL, DNS, URI, IP] = [primitiveTag(1), primitiveTag(2), primitiveTag(6), primitiveTag(7)];
 
-const isAscii = ({ text }: Der) => /^\p{ASCII}*$/u.test(text);
+const isAscii = ({ text }: DerReader) => /^\p{ASCII}*$/u.test(text);
 
 /** The string types that Go supports in a subject or issuer, by tag. */
 const STRING_TYPES: Rules = {
@@ -34,13 +34,13 @@ const CONSTRAINTS: Rules = {
 };
 
 /** Checks the subject or the issuer. */
-export function checkName(certificate: Der, part: string): void {
+export function checkName(certificate: DerReader, part: string): void {
   for (const attributes of certificate.read(TAG.sequence, part).list(TAG.set)) {
     for (const attribute of attributes.list(TAG.sequence)) {
       attribute.oid();
       const { tag, body } = attribute.any();
-      refuseUnless(tag in STRING_TYPES, `has an unsupported string type in its ${part}`);
-      refuseUnless(
+      assertParsable(tag in STRING_TYPES, `has an unsupported string type in its ${part}`);
+      assertParsable(
         STRING_TYPES[tag]?.(body) === true,
         `has a character in its ${part} that the string's type forbids`,
       );
@@ -48,16 +48,16 @@ export function checkName(certificate: Der, part: string): void {
   }
 }
 
-export function checkAlternativeNames(names: Der): void {
+export function checkAlternativeNames(names: DerReader): void {
   while (!names.isEmpty) {
     const { tag, body } = names.any();
-    refuseUnless(ALTERNATIVE_NAMES[tag]?.(body) ?? true, 'has a malformed subject alternative name');
+    assertParsable(ALTERNATIVE_NAMES[tag]?.(body) ?? true, 'has a malformed subject alternative name');
   }
 }
 
-export function checkConstraint(subtree: Der): void {
+export function checkConstraint(subtree: DerReader): void {
   const { tag, body } = subtree.any();
-  refuseUnless(CONSTRAINTS[tag]?.(body) ?? true, 'has a malformed name constraint');
+  assertParsable(CONSTRAINTS[tag]?.(body) ?? true, 'has a malformed name constraint');
 }
 
 function isBasicPlane(text: string): boolean {

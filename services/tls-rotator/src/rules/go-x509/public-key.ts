@@ -1,5 +1,5 @@
 import { ECDH } from 'node:crypto';
-import { Der, refuseUnless, TAG } from './der.ts';
+import { assertParsable, DerReader, TAG } from './der.ts';
 
 /** The curves that Go supports, by OID. */
 const CURVES: Readonly<Record<string, string>> = {
@@ -11,16 +11,16 @@ const CURVES: Readonly<Record<string, string>> = {
 const UNCOMPRESSED = 4;
 
 /** The algorithms whose keys Go looks into, by OID. */
-const RULES: Readonly<Record<string, (key: Der, parameters: Der) => void>> = {
+const RULES: Readonly<Record<string, (key: DerReader, parameters: DerReader) => void>> = {
   '1.2.840.113549.1.1.1'(key, parameters) {
-    refuseUnless(parameters.optional(TAG.null)?.isEmpty === true, 'has an RSA key without NULL parameters');
+    assertParsable(parameters.optional(TAG.null)?.isEmpty === true, 'has an RSA key without NULL parameters');
     const numbers = key.read(TAG.sequence);
     key.expect(numbers.integer() > 0n && numbers.int64() > 0n);
   },
   '1.2.840.10045.2.1'(key, parameters) {
     const curve = parameters.isAt(TAG.oid) ? CURVES[parameters.oid()] : undefined;
-    refuseUnless(curve !== undefined, 'uses an elliptic curve other than P-224, P-256, P-384 or P-521');
-    refuseUnless(key.rest[0] === UNCOMPRESSED, 'has a compressed elliptic curve key');
+    assertParsable(curve !== undefined, 'uses an elliptic curve other than P-224, P-256, P-384 or P-521');
+    assertParsable(key.rest[0] === UNCOMPRESSED, 'has a compressed elliptic curve key');
     key.expect(isOnCurve(key.rest, curve));
   },
   '1.3.101.112': (key, parameters) => key.expect(parameters.isEmpty && key.rest.length === 32),
@@ -31,18 +31,18 @@ const RULES: Readonly<Record<string, (key: Der, parameters: Der) => void>> = {
 };
 
 /** Reads an algorithm identifier, whose parameters are one element or none. */
-export function readAlgorithm(identifier: Der): { id: string; parameters: Der } {
+export function readAlgorithm(identifier: DerReader): { id: string; parameters: DerReader } {
   const id = identifier.oid();
-  const parameters = new Der(identifier.rest, 'algorithm parameters');
+  const parameters = new DerReader(identifier.rest, 'algorithm parameters');
   if (!identifier.isEmpty) identifier.any();
   return { id, parameters };
 }
 
-export function checkPublicKey(info: Der): void {
+export function checkPublicKey(info: DerReader): void {
   const { id, parameters } = readAlgorithm(info.read(TAG.sequence));
   const { bytes, unused } = info.bits();
   info.expect(unused === 0 || !(id in RULES));
-  RULES[id]?.(new Der(bytes, 'public key'), parameters);
+  RULES[id]?.(new DerReader(bytes, 'public key'), parameters);
 }
 
 function isOnCurve(point: Buffer, curve: string): boolean {
